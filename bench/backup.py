@@ -1,6 +1,8 @@
-"""Measures backups and restores of a PostgreSQL of plain processes, beside pg_basebackup and tar alone.
+"""Measure backups and restores of a PostgreSQL, and compare them with pg_basebackup and tar alone.
 
-Run: make bench NAME=backup. It needs 15 GB of disk.
+The members run as plain processes. The benchmark needs 15 GB of disk.
+
+Run: make bench NAME=backup
 """
 
 from __future__ import annotations
@@ -26,20 +28,21 @@ from lab.settings import cache_root
 
 SEGMENTS, MB_OF_SEGMENT, TARGET = 12, 16.78, 1.5
 ROWS_OF_100_MB = 580_000
-# gzip leaves a fifth of these.
+# gzip compresses these rows to a fifth of their size.
 INSERT = "INSERT INTO filled SELECT n, md5(n::text), repeat('text ' || n % 97, 13) FROM generate_series(1, {}) n"
 PROGRAMS = ("python3", "rclone", "pg_basebackup", "tar", "pg_verifybackup")
 PLAIN = "pg_basebackup --checkpoint=fast --format=tar --pgdata=- --wal-method=fetch --compress=1"
 
 
 class Run(NamedTuple):
-    """``memory``: the most MB that the programs of backups have had together."""
+    """Hold the duration and the memory of one measured operation, such as a backup or a restore."""
 
     seconds: float
-    memory: float = 0
+    memory: float = 0  # the most MB that the programs of the operation have had together, or 0 if not measured
 
 
 def read_memory(pids: Iterable[int]) -> float:
+    """Return the resident memory of these processes together in MB, without those that have ended."""
     total = 0
     for pid in pids:
         with suppress(OSError):
@@ -48,6 +51,10 @@ def read_memory(pids: Iterable[int]) -> float:
 
 
 def measure(work: Callable[[], Any], pod: Pod | None = None) -> Run:
+    """Call ``work``, and return its seconds and the peak memory of the backup programs that start in ``pod``.
+
+    The memory is read four times a second, and is 0 without a Pod.
+    """
     others, peak = pod.network.list_processes(*PROGRAMS) if pod else set(), 0.0
     with ThreadPoolExecutor() as pool:
         began, done = time.monotonic(), pool.submit(work)
@@ -58,12 +65,16 @@ def measure(work: Callable[[], Any], pod: Pod | None = None) -> Run:
 
 
 def await_archive(backups: Backups) -> None:
+    """Wait until no member has a WAL file that is still to be archived, and fail after 15 minutes."""
     members = backups.database.clusters
     wait_until(lambda: all(".ready" not in each.run("ls", str(places.ARCHIVE_STATUS)) for each in members), timeout=900)
 
 
 def recover(backups: Backups) -> Run:
-    """Into an empty volume."""
+    """Restore the latest backup and its WAL into an empty volume, and return the time and memory of that.
+
+    Exits if the restore fails.
+    """
     restore = backups.choose()
     backups.run("rm", "-rf", str(places.FILES))
     results: list[dict[str, Any]] = []
@@ -74,7 +85,10 @@ def recover(backups: Backups) -> Run:
 
 
 def measure_wal(backups: Backups, primary: LocalCluster, replica: LocalCluster) -> tuple[float, float]:
-    """MB in a second: archived after the store has been away, and replayed, with the time for a small base backup."""
+    """Return how fast WAL is archived after the store has hung, and how fast it is replayed, in MB per second.
+
+    The time of the replay includes the restore of a small base backup. The table ``filled`` is emptied first.
+    """
     primary.query("TRUNCATE filled")
     backups.take(replica)
     await_archive(backups)
@@ -89,7 +103,10 @@ def measure_wal(backups: Backups, primary: LocalCluster, replica: LocalCluster) 
 
 
 def compare(backups: Backups, replica: LocalCluster, folder: Path) -> tuple[Run, Run, Run, Run]:
-    """Backup and restore, each plain and ours."""
+    """Measure one backup and one restore with the plain tools, and one of each with this collection.
+
+    Returns the plain backup, the collection's backup, the plain restore and the collection's restore, in this order.
+    """
     file, target = replica.member.find_volume("data") / "plain.tar.gz", folder / "plain"
     plain = measure(lambda: replica.run("sh", "-c", f"{PLAIN} >{places.VOLUME / file.name}"))
     subprocess.run(["sync"], check=True)
@@ -102,6 +119,7 @@ def compare(backups: Backups, replica: LocalCluster, folder: Path) -> tuple[Run,
 
 
 def report(name: str, plain: tuple[Run, ...], ours: tuple[Run, ...]) -> None:
+    """Print the median times of the plain tools and of the collection, their ratio, and the collection's memory."""
     ratio = statistics.median(one.seconds / other.seconds for one, other in zip(ours, plain, strict=True))
     print(format_median(f"{name}, plain", [each.seconds for each in plain]))
     print(format_median(f"{name}, ours", [each.seconds for each in ours], f", ratio {ratio:.2f}, target {TARGET}"))
@@ -109,7 +127,7 @@ def report(name: str, plain: tuple[Run, ...], ours: tuple[Run, ...]) -> None:
 
 
 def fill(backups: Backups, primary: LocalCluster, size: int) -> None:
-    """Up to so many bytes."""
+    """Insert rows until the SQL database has at least ``size`` bytes, and wait until all WAL is archived."""
     while (now := int(primary.query("SELECT pg_database_size('postgres')"))) < size:
         primary.query(INSERT.format(ROWS_OF_100_MB))
     primary.query("VACUUM FREEZE filled")
@@ -120,6 +138,7 @@ def fill(backups: Backups, primary: LocalCluster, size: int) -> None:
 
 
 def main() -> None:
+    """Start a PostgreSQL with a store, and print the speed of its WAL archive, its backups and its restores."""
     warn_if_busy()
     print(machine(), flush=True)
     with tempfile.TemporaryDirectory(dir=cache_root()) as name:

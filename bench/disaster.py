@@ -1,4 +1,4 @@
-"""Deletes all four clusters, and measures what a PostgreSQL has lost and when it writes again in new ones.
+"""Delete all four clusters, and measure what a PostgreSQL loses and when it writes again in new clusters.
 
 Run: make bench NAME=disaster
 """
@@ -27,7 +27,11 @@ PAUSE, TARGET = 1, 60  # seconds
 
 
 def list_exposures(store: S3Store) -> list[float]:
-    """For each segment: how old its first commit was just before it reached the store."""
+    """Return for each WAL segment how many seconds old its first commit was when the segment reached the store.
+
+    That is the most that a disaster just before the upload would have lost. The age counts from the last write to the
+    previous segment, so the first segment of each archive is left out.
+    """
     seconds = []
     for archive in store.bucket.glob("*/postgresql/*/*/*"):
         copies = list_copies([str(path.relative_to(archive).with_suffix("")) for path in archive.glob("wal/*/*")])
@@ -38,9 +42,13 @@ def list_exposures(store: S3Store) -> list[float]:
 
 
 def lose_all(store: S3Store, labs: ExitStack, number: int) -> tuple[float, float]:
-    """Seconds of rows that are lost, and from new, empty clusters until writes work."""
+    """Delete the lab at a random moment, and restore its PostgreSQL from the store in a new lab.
+
+    Returns the seconds of writing whose rows were lost, and the seconds from new, empty clusters until writes work.
+    ``labs`` holds the running lab, and ``number`` counts the runs from 0.
+    """
     await_base(store, number + 1)
-    time.sleep(25 + secrets.randbelow(45))  # any moment in a segment
+    time.sleep(25 + secrets.randbelow(45))  # so the disaster can hit at any moment of a WAL segment
     rows = [row for row in read_rows(LAB, ["k8s-1"]) if row.address == LOCAL]
     with store.hanging():  # nothing is saved while the clusters are deleted
         labs.close()
@@ -57,6 +65,7 @@ def lose_all(store: S3Store, labs: ExitStack, number: int) -> tuple[float, float
 
 
 def main() -> None:
+    """Lose all clusters several times, and print the lost seconds of writes and the time of the restore."""
     warn_if_busy()
     print(machine(), flush=True)
     with tempfile.TemporaryDirectory() as folder, ExitStack() as labs:

@@ -1,4 +1,4 @@
-"""Measures the playbook endpoints on the lab of make demo, also with one context disconnected.
+"""Measure the playbook ``endpoints`` on the lab of ``make demo``, also with one context disconnected.
 
 Run: make bench NAME=endpoints
 """
@@ -16,7 +16,10 @@ LIMIT = 5
 
 
 def measure_endpoints(*, is_disconnected: bool) -> float:
-    """Seconds of one run. Exits if its result is wrong."""
+    """Run the playbook ``endpoints`` once, and return its duration in seconds.
+
+    Exits if the playbook fails, or if ``is_disconnected`` does not match whether it reports k8s-2 as not tested.
+    """
     started = time.monotonic()
     command = ["ansible-playbook", "-i", str(INVENTORY), "playbooks/endpoints.yml"]
     result = subprocess.run(command, capture_output=True, text=True, check=False)
@@ -27,10 +30,12 @@ def measure_endpoints(*, is_disconnected: bool) -> float:
 
 
 def run_lab(*words: str) -> None:
+    """Run the command ``lab`` with these arguments, and raise CalledProcessError if it fails."""
     subprocess.run(["lab", *words], check=True, capture_output=True)
 
 
 def main() -> None:
+    """Print the median time of ``endpoints`` on a healthy lab, and with one data plane cut off."""
     print(machine())
     warn_if_busy()
     measure_endpoints(is_disconnected=False)  # fills the caches
@@ -38,7 +43,7 @@ def main() -> None:
     print(format_median("endpoints, 3 data planes", healthy, f", limit {LIMIT} s"))
     run_lab("fail", DISCONNECTED, "--how", "partition")
     try:
-        time.sleep(5)  # there is an election if this was the leader
+        time.sleep(5)  # there is an election if the leader was in this cluster
         disconnected = [measure_endpoints(is_disconnected=True) for _ in range(RUNS)]
         print(format_median("endpoints, one of them disconnected", disconnected, f", limit {LIMIT} s"))
     finally:

@@ -1,6 +1,9 @@
-"""Measures failover with both engines: seconds from the decision until a new leader, and until a change is observed.
+"""Measure how soon the operator works again after ``failover`` has decided to mark a cluster.
 
-Uses the lab of the fault matrix. Also shows that the same operator does not work without the mark.
+Both methods, ``helm`` and ``patch``, are measured on the lab of the fault matrix: the seconds until a new Pod of the
+operator leads, and until it observes a change. The benchmark also shows that the same operator does not work without
+the mark.
+
 Run: make bench NAME=failover
 """
 
@@ -29,6 +32,7 @@ _TIMEOUT = 180.0
 
 
 def parse_options() -> argparse.Namespace:
+    """Return the options of the command line: the method to measure, and the number of runs."""
     parser = argparse.ArgumentParser(description="Measure how long failover takes after its decision.")
     parser.add_argument("--method", choices=METHODS, help="measure only this method")
     parser.add_argument("--runs", type=int, default=RUNS, metavar="N", help=f"runs for each method (default: {RUNS})")
@@ -37,7 +41,11 @@ def parse_options() -> argparse.Namespace:
 
 @contextmanager
 def change_continuously() -> Iterator[list[tuple[float, float]]]:
-    """Change the canary repeatedly. Yields when each change was observed and served, in seconds since the epoch."""
+    """Change the Cluster of the canary, a small etcd, again and again in a thread while the block runs.
+
+    Yields a growing list with a pair for each completed change: when the operator observed it, and when the Pod had it.
+    Both are seconds since the epoch.
+    """
     changes, stop = list[tuple[float, float]](), threading.Event()
 
     def change() -> None:
@@ -56,7 +64,12 @@ def change_continuously() -> Iterator[list[tuple[float, float]]]:
 
 
 def measure_failover(inventory: Path, method: str) -> tuple[float, float, float]:
-    """Seconds from the decision until the new leader, and until it has observed and served its first change."""
+    """Cut off one data plane, run ``failover`` with this method, and measure when the operator works again.
+
+    Returns the seconds from the playbook's decision until a new Pod of the operator leads, until it has observed its
+    first change, and until it has served its first change. The last two are infinite if that did not happen. The
+    cluster stays cut off and marked. Exits if the playbook fails or uses another method.
+    """
     testbed.fail((VICTIM, "partition", ""))
     with change_continuously() as changes:
         outcome = testbed.run_playbook("failover", inventory, failover_window=SHORT, failover_method=method)
@@ -75,7 +88,10 @@ def measure_failover(inventory: Path, method: str) -> tuple[float, float, float]
 
 
 def compare_restarted_operator(inventory: Path, method: str) -> str:
-    """What a restarted operator does while the dead context is not marked, and with the mark."""
+    """Cut off one data plane, restart the operator, and try a change before and after ``failover``.
+
+    Returns a sentence that says whether and when each change was observed and served. The cluster stays cut off.
+    """
     testbed.fail((VICTIM, "partition", ""))
     delete_operator_pods(testbed.LAB)
     time.sleep(5)  # until the old Pods have ended
@@ -97,6 +113,10 @@ def _format_times(times: testbed.ChangeTimes, timeout: float) -> str:
 
 
 def repair(inventory: Path) -> None:
+    """Heal the lab's faults, run ``failback``, and exit unless the lab becomes healthy.
+
+    Also runs ``site`` if the operator's Helm release is outdated.
+    """
     testbed.heal()
     outcome = testbed.run_failback(inventory, SHORT)
     problems = testbed.wait_until_healthy()
@@ -107,6 +127,7 @@ def repair(inventory: Path) -> None:
 
 
 def main() -> None:
+    """Measure ``failover`` several times with each chosen method, and print the median times."""
     options = parse_options()
     inventory = testbed.prepare_lab()
     for method in [options.method] if options.method else METHODS:

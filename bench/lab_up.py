@@ -1,7 +1,9 @@
-"""Measures how long a new lab needs until its four clusters are ready, for each profile. Run: make bench NAME=lab_up
+"""Measure how long a new lab needs until its four clusters are ready, in the profiles ``api`` and ``pods``.
 
-Ready means that the API servers respond and the nodes are Ready. The images of Pods are unpacked after that, so the
-time until the end of ``lab up`` is printed, too.
+Ready means that the API servers respond and the nodes are Ready. Missing images are imported into the nodes after that,
+so the time until the end of ``lab up`` is printed too.
+
+Run: make bench NAME=lab_up
 """
 
 from __future__ import annotations
@@ -16,7 +18,7 @@ from lab.settings import Lab
 
 
 def measure_lab(lab: Lab) -> tuple[float, float]:
-    """Seconds until the clusters are ready, and until the end of ``lab up``."""
+    """Start and delete a lab, and return the seconds until its clusters were ready and until ``lab up`` ended."""
     messages: list[tuple[float, str]] = []
     started = time.monotonic()
     lifecycle.up(lab, lambda text: messages.append((time.monotonic() - started, text)))
@@ -29,6 +31,7 @@ def measure_lab(lab: Lab) -> tuple[float, float]:
 
 
 def main() -> None:
+    """Start several new labs in the profiles ``api`` and ``pods``, and print the median times of their starts."""
     warn_if_busy()
     print(machine())
     for profile in ("api", "pods"):

@@ -1,4 +1,4 @@
-"""Measures ``site.yml`` from clusters without a network to etcd over a Cilium Cluster Mesh.
+"""Measure ``site`` from clusters without a network to an etcd that runs over a Cilium Cluster Mesh.
 
 Run: make bench NAME=mesh
 """
@@ -18,7 +18,10 @@ TARGET = 240  # seconds
 
 
 def measure_site() -> float:
-    """Seconds of the first ``site.yml`` on a new lab. Its images are on the nodes already."""
+    """Start a new lab for Cilium, run ``site`` once, delete the lab, and return the seconds of ``site``.
+
+    The images are on the nodes already, so the time includes no downloads. Exits if the playbook fails.
+    """
     lifecycle.up(LAB, lambda _text: None)
     started = time.monotonic()
     result = run_playbook(LAB, "playbooks/site.yml", long_timeouts=False)
@@ -30,6 +33,7 @@ def measure_site() -> float:
 
 
 def main() -> None:
+    """Print the median time of the first ``site`` on several new labs with Cilium."""
     warn_if_busy()
     print(machine(), flush=True)
     seconds = [measure_site() for _ in range(RUNS)]

@@ -1,6 +1,7 @@
-"""Measures how many requests to a global Service fail while a peer of the mesh is dead, and for how long.
+"""Measure how many requests to a global Service fail while a peer of the mesh is dead, and for how long.
 
-Three cases: backends that never expire, backends that expire after 60 s, and a marked peer.
+There are three cases: the backends of the peer never expire, they expire after 60 s, or the peer is marked.
+
 Run: make bench NAME=mesh_dead
 """
 
@@ -25,17 +26,23 @@ WINDOW = {"failover_window": 10, "failover_samples": 5}
 
 
 def _ignore(_text: str) -> None:
-    """The messages of the lab are not shown."""
+    """Discard a progress message of the lab."""
 
 
 def run_or_exit(name: str, **variables: object) -> None:
+    """Run the named playbook on the lab with these variables, and exit if it fails."""
     result = run_playbook(LAB, f"playbooks/{name}.yml", "-e", json.dumps(variables), long_timeouts=False)
     if result.code:
         sys.exit(f"bench: {name} failed:\n{result.output}")
 
 
 def measure_failure_rates(ttl: str, *, mark: bool) -> tuple[list[float], float]:
-    """The share of failed requests in each step after the failure, and seconds until the end of failover."""
+    """Cut off one cluster for four minutes, and measure the requests to a global Service that fail meanwhile.
+
+    ``ttl`` is the value of ``cluster_mesh_cache_ttl``. With ``mark``, ``failover`` runs right after the cut, and its
+    mark stays. Returns the share of failed requests (0 to 1) in each period of 20 seconds, and the seconds from the cut
+    until the end of ``failover``, or 0 without ``mark``.
+    """
     run_or_exit("site", cluster_mesh_cache_ttl=ttl)
     marked_after = 0.0
     with send_requests(LAB, CLIENT) as requests:
@@ -55,10 +62,12 @@ def measure_failure_rates(ttl: str, *, mark: bool) -> tuple[list[float], float]:
 
 
 def format_line(name: str, rates: Sequence[float]) -> str:
+    """Return one line of the table: the name of a case, and its failure rates in percent."""
     return f"{name:<22}" + "".join(f"{100 * rate:>5.0f}" for rate in rates)
 
 
 def main() -> None:
+    """Start a lab with Cilium, print a table of the failed requests in the three cases, and delete the lab."""
     warn_if_busy()
     print(machine(), flush=True)
     lifecycle.up(LAB, _ignore)

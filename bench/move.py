@@ -1,4 +1,4 @@
-"""Measures how long clients must not write while an etcd moves into a new one with five members.
+"""Measure how long clients must not write while the data of an etcd moves into a new etcd with five members.
 
 Run: make bench NAME=move
 """
@@ -21,13 +21,18 @@ KEYS = 80  # of 128 kB each
 
 
 def succeed(playbook: str, *words: str, **variables: Any) -> None:
+    """Run the named playbook on the lab with these arguments and variables, and exit if it fails."""
     result = run(LAB, f"playbooks/{playbook}.yml", *words, **variables)
     if result.code:
         sys.exit(f"bench: {playbook} failed:\n{result.output}")
 
 
 def move(name: str) -> float:
-    """The steps of docs/etcd/use.md. Returns the seconds of backup and restore."""
+    """Copy the lab's etcd into a new etcd of this name, and return the seconds of the backup and the restore.
+
+    These are the steps of docs/etcd/use.md. The new etcd has five members, and is uninstalled at the end. Exits if it
+    lacks keys.
+    """
     succeed("site", "--tags", "etcd", etcd_name=name, etcd_replicas=5)
     with tempfile.TemporaryDirectory() as folder:
         began = time.monotonic()
@@ -45,6 +50,7 @@ def move(name: str) -> float:
 
 
 def main() -> None:
+    """Start a lab, write 10 MB into its etcd, and print the median time of several moves of that data."""
     warn_if_busy()
     print(machine(), flush=True)
     with running(LAB):

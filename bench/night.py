@@ -1,4 +1,7 @@
-"""Measures what clients notice when clusters are drained, and no playbook runs. Run: make bench NAME=night"""
+"""Measure what the clients of a PostgreSQL notice when clusters are drained and no playbook runs.
+
+Run: make bench NAME=night
+"""
 
 from __future__ import annotations
 
@@ -12,12 +15,17 @@ from helpers.postgresql_changes import Effect
 
 
 def report(name: str, effects: Sequence[Effect]) -> None:
+    """Print the median of the longest gaps between writes, and each run's failed writes on ports 5432 and 6432."""
     failures = f", failed on 5432: {[each.direct for each in effects]}, on 6432: {[each.pooled for each in effects]}"
     print(format_median(f"== {name}: longest gap", [each.gap for each in effects], failures), flush=True)
 
 
 def main() -> None:
-    """Each run fails if a row is lost."""
+    """Drain the clusters of a new lab in three ways, and print what the clients noticed.
+
+    The clusters are drained one after the other, all at once, and while one of them is dead. Each run fails if a row is
+    lost.
+    """
     warn_if_busy()
     print("==", machine(), flush=True)
     with running(make_lab()) as lab:

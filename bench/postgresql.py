@@ -1,4 +1,4 @@
-"""Measures what a commit takes, how long PostgreSQL accepts no writes after a fault, and what it costs while idle.
+"""Measure a PostgreSQL: the time of a commit, how long writes stop after a fault, and its idle load.
 
 Run: make bench NAME=postgresql
 """
@@ -49,12 +49,15 @@ LAB = Lab("tpg", range=5)
 NODES = [LAB.node(context) for context in MEMBERS]
 LOSS_TARGETS = {0: 5, 40: 6}  # round trip in milliseconds → seconds
 SWITCHOVER_TARGET, DISK_TARGET = 4, 20  # seconds
-_QUEUE = 2  # of packets. The lab's fault "slow" has another one
+_QUEUE = 2  # the netfilter queue for delayed packets. The lab's fault "slow" uses another queue
 
 
 @contextmanager
 def apart(milliseconds: int) -> Iterator[None]:
-    """Delay each packet that enters a data plane by half of this round trip."""
+    """Simulate a round trip of these milliseconds between the data planes while the block runs.
+
+    Each packet that enters a data plane is delayed by half of the round trip. With 0, nothing is delayed.
+    """
     rule = ["PREROUTING", "-t", "raw", "-i", UPLINK, "-j", "NFQUEUE", f"--queue-num={_QUEUE}", "--queue-bypass"]
     with ExitStack() as stack:
         for node in NODES if milliseconds else ():
@@ -66,7 +69,7 @@ def apart(milliseconds: int) -> Iterator[None]:
 
 
 def measure_round_trip() -> float:
-    """Return the average of ten pings between two data planes, in milliseconds."""
+    """Return the average round trip of ten pings between two data planes, in milliseconds."""
     # Without -U, ping takes the time at which the answer has arrived, which is before its delay.
     ping = ["ip", "netns", "exec", NODES[0].namespace, "ping", "-Uqc10", "-i0.1", NODES[1].address]
     return float(subprocess.run(ping, capture_output=True, text=True, check=True).stdout.split("/")[-3])
@@ -81,9 +84,9 @@ def measure_idle_processor() -> float:
     def count_ticks() -> int:
         ticks = 0
         for pid in (each for node in NODES for each in cgroups.processes(node.cgroup)):
-            with suppress(OSError):  # it has ended
+            with suppress(OSError):  # the process has ended
                 if any(uid in Path(f"/proc/{pid}/cgroup").read_text() for uid in uids):
-                    # Its own time, and that of the children which it has waited for.
+                    # The time of the process itself, and that of the children which it has waited for.
                     ticks += sum(map(int, Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()[11:15]))
         return ticks
 
@@ -93,11 +96,19 @@ def measure_idle_processor() -> float:
 
 
 def measure_gap(contexts: Collection[str], since: float, address: str = LOCAL) -> float:
+    """Return the most seconds that a writer in these clusters has waited between two acknowledged rows.
+
+    Only the rows that were written through ``address`` count, and only the gaps that end after ``since``, which is in
+    seconds since the epoch.
+    """
     return find_longest_gap(read_rows(LAB, contexts, 3000), since, address)
 
 
 def measure_commits(context: str) -> tuple[float, ...]:
-    """Return the median of five seconds in this cluster in milliseconds, without and with PgBouncer."""
+    """Watch the writer in this cluster for five seconds, and return the median milliseconds of its commits.
+
+    The first value is for port 5432, and the second for PgBouncer on port 6432.
+    """
     began = time.time()
     time.sleep(5)
     rows = [row for row in read_rows(LAB, [context], 1000) if row.began > began]
@@ -106,10 +117,15 @@ def measure_commits(context: str) -> tuple[float, ...]:
 
 
 def lose_cluster(*, with_leader_of_etcd: bool) -> float:
+    """Cut off the primary's cluster and the control plane, and return for how many seconds writes stopped.
+
+    ``with_leader_of_etcd`` says whether the coordinator's leader is moved into the lost cluster first, or into another
+    one. At the end, the clusters are connected again and all of them write.
+    """
     lost = await_leader(LAB)
     others = [context for context in MEMBERS if context != lost]
     move_leader(LAB, lost if with_leader_of_etcd else others[0], ETCD)
-    time.sleep(5 + secrets.randbelow(50) / 10)  # any moment between two heartbeats of Patroni
+    time.sleep(5 + secrets.randbelow(50) / 10)  # so the cut can hit at any moment between Patroni's heartbeats
     began = time.time()
     with inject_faults(LAB, faults.Fault("control", "partition"), faults.Fault(lost, "partition")):
         await_writes(LAB, others)
@@ -121,7 +137,10 @@ def lose_cluster(*, with_leader_of_etcd: bool) -> float:
 
 
 def switch_over() -> tuple[float, float]:
-    """The gap without and with PgBouncer."""
+    """Move the primary to another cluster, and return for how many seconds writes stopped.
+
+    The first value is for port 5432, and the second for PgBouncer on port 6432. Exits if the primary did not move.
+    """
     primary, began = await_leader(LAB), time.time()
     moved = call_for(LAB, "database_leader", avoid=[primary])
     if not moved["changed"]:
@@ -132,6 +151,7 @@ def switch_over() -> tuple[float, float]:
 
 
 def let_disk_hang(database: LocalPostgreSQL) -> float:
+    """Let the primary's disk hang until writes work again, and return for how many seconds they stopped."""
     old = database.await_healthy()[0]
     database.await_writes()
     began = time.time()
@@ -142,6 +162,11 @@ def let_disk_hang(database: LocalPostgreSQL) -> float:
 
 
 def measure_lab(milliseconds: int) -> None:
+    """Measure and print the times of pings, commits, switchovers and lost clusters on the running lab.
+
+    ``milliseconds`` is the round trip that the caller has set up with ``apart``. It only chooses the heading and the
+    target.
+    """
     print(f"With {milliseconds} ms between the clusters:")
     primary = await_leader(LAB)
     print(format_median("a ping", [measure_round_trip() for _run in range(RUNS)], unit="ms"))
@@ -159,7 +184,10 @@ def measure_lab(milliseconds: int) -> None:
 
 
 def measure_disks(milliseconds: int) -> None:
-    """The volumes of a lab cannot hang, so these members run as plain processes."""
+    """Print how long writes stop when the primary's disk hangs, with a round trip of these milliseconds.
+
+    The volumes of a lab cannot hang, so the members of this PostgreSQL run as plain processes. Fails if a row is lost.
+    """
     with (
         tempfile.TemporaryDirectory() as folder,
         make_postgresql(Path(folder), storage_class=DEVICE) as database,
@@ -173,6 +201,10 @@ def measure_disks(milliseconds: int) -> None:
 
 
 def main() -> None:
+    """Install a PostgreSQL on a new lab, and print all measurements without a delay and with one of 40 ms.
+
+    Fails if an acknowledged row is lost. The lab is kept if ``KUBEBLOCKS_LAB_KEEP`` is set.
+    """
     warn_if_busy()
     print(machine(), flush=True)
     with running(LAB, keep=bool(os.environ.get("KUBEBLOCKS_LAB_KEEP"))):

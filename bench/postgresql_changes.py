@@ -1,4 +1,7 @@
-"""Measures what clients notice when site changes a PostgreSQL. Run: make bench NAME=postgresql_changes"""
+"""Measure what clients notice when ``site`` changes a PostgreSQL.
+
+Run: make bench NAME=postgresql_changes
+"""
 
 from __future__ import annotations
 
@@ -16,7 +19,7 @@ from helpers.sized_volumes import GROWING
 from lab.build.postgresql import IMAGES, OLDER_IMAGE
 from lab.settings import Lab
 
-# Name → the options of each run.
+# Name of a change → a function that returns the PostgreSQL's new options for the run with this number.
 CHANGES: dict[str, Callable[[int], dict[str, Any]]] = {
     "memory": lambda run: {"resources": make_resources(f"{3 + run}Gi")},
     "image": lambda run: {"image": (OLDER_IMAGE, IMAGES[0])[run % 2].reference},
@@ -28,15 +31,20 @@ CHANGES: dict[str, Callable[[int], dict[str, Any]]] = {
 
 
 def forbid_growth(lab: Lab) -> None:
+    """Forbid volume expansion in the StorageClass of each data plane, so that more storage needs new volumes."""
     for context in MEMBERS:
         kubectl(lab, context, "patch", "storageclass", GROWING, "--patch", '{"allowVolumeExpansion": false}')
 
 
 def measure(lab: Lab, name: str) -> None:
+    """Make the change with this name in ``CHANGES`` several times, and print its duration and effect on writes.
+
+    Fails if an acknowledged row is lost.
+    """
     effects, durations = list[Effect](), []
     for run in range(RUNS):
         options = CHANGES[name](run)
-        with watching(lab) as effect:  # which fails if a row is lost
+        with watching(lab) as effect:  # this fails if a row is lost
             began = time.monotonic()
             change(lab, [f"postgresql.new_volumes=postgresql/db:{options.get('storage')}"], **options)
             durations.append(time.monotonic() - began)
@@ -49,6 +57,7 @@ def measure(lab: Lab, name: str) -> None:
 
 
 def main() -> None:
+    """Install a PostgreSQL on a new lab, and measure the changes that the command line names, or else all."""
     warn_if_busy()
     print("==", machine(), flush=True)
     with running(make_lab()) as lab, installed(lab, pause=0.1, storage_class=GROWING):

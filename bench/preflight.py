@@ -1,7 +1,8 @@
-"""Measures preflight on the lab of make demo (without Pods, with Pods, and with an unreachable API server), and with 20
-clusters.
+"""Measure the playbook ``preflight`` on the lab of ``make demo``, and with 20 data planes.
 
-The 20 clusters are only API servers with a common etcd. They are compared with 3 of the same kind.
+On the lab of the demo, it runs without Pods, with Pods, and with an unreachable API server. The 20 data planes are only
+API servers with a common etcd. They are compared with 3 of the same kind.
+
 Run: make bench NAME=preflight
 """
 
@@ -22,12 +23,16 @@ from lab import lifecycle
 from lab.settings import Lab
 
 UNREACHABLE = "k8s-2"
-DEADLINE = 30  # preflight_deadline
+DEADLINE = 30  # the value of preflight_deadline, in seconds
 FEW, MANY = 3, 20
 
 
 def measure_preflight(inventory: Path, *words: str, is_unreachable: bool = False) -> float:
-    """Seconds of one run. Exits if its result is wrong. ``is_unreachable``: whether an API server does not respond."""
+    """Run ``preflight`` once with these further arguments, and return its duration in seconds.
+
+    ``is_unreachable`` says that an API server does not respond, so the playbook must fail with ``api.unreachable``.
+    Otherwise it must succeed. Exits after any other result.
+    """
     started = time.monotonic()
     command = ["ansible-playbook", "-i", str(inventory), "playbooks/preflight.yml", *words]
     result = subprocess.run(command, capture_output=True, text=True, check=False)
@@ -39,17 +44,19 @@ def measure_preflight(inventory: Path, *words: str, is_unreachable: bool = False
 
 
 def print_median(name: str, inventory: Path, *words: str, is_unreachable: bool = False, note: str = "") -> float:
-    """Measure several runs, print and return their median."""
+    """Run ``preflight`` several times, print the times under this name, and return their median in seconds."""
     seconds = [measure_preflight(inventory, *words, is_unreachable=is_unreachable) for _ in range(RUNS)]
     print(format_median(f"preflight, {name}", seconds, note), flush=True)
     return statistics.median(seconds)
 
 
 def run_lab(*words: str) -> None:
+    """Run the command ``lab`` with these arguments, and raise CalledProcessError if it fails."""
     subprocess.run(["lab", *words], check=True, capture_output=True)
 
 
 def measure_demo() -> None:
+    """Print the times of ``preflight`` on the demo's lab: without Pods, with Pods, and with an API server down."""
     without_pods = "-e", "preflight_in_cluster=never"
     measure_preflight(INVENTORY, *without_pods)  # fills the caches
     print_median("3 data planes, no Pod", INVENTORY, *without_pods)
@@ -63,6 +70,7 @@ def measure_demo() -> None:
 
 
 def measure_many_clusters() -> None:
+    """Start a temporary lab of API servers, and print how long ``preflight`` takes for 3 and for 20 data planes."""
     lab = Lab("tbench", range=5, data_planes=MANY, profile="servers")
     lifecycle.up(lab, lambda _text: None)
     accept = "-e", '{"kubeblocks_accept": ["storage.default_class"]}'
@@ -82,6 +90,7 @@ def measure_many_clusters() -> None:
 
 
 def main() -> None:
+    """Print all measurements of ``preflight``, or exit if the lab of ``make demo`` does not exist."""
     if not INVENTORY.exists():
         sys.exit("bench: the lab of make demo is not running: run make demo first")
     warn_if_busy()

@@ -1,6 +1,8 @@
-"""Measures switchover, repair, backup and restore while a client writes: how long each takes, and what the client sees.
+"""Measure the playbooks ``switchover``, ``repair``, ``backup`` and ``restore`` while a client writes to etcd.
 
-Uses the lab of the fault matrix. Run: make bench NAME=repair
+The benchmark shows how long each playbook takes, and what the client notices. It uses the lab of the fault matrix.
+
+Run: make bench NAME=repair
 """
 
 from __future__ import annotations
@@ -31,16 +33,15 @@ _TIMEOUT = 300.0
 
 @dataclass(frozen=True)
 class Figures:
-    """``seconds``: what the playbook took, or after how long the database was as expected. ``gap``: the longest time
-    without an acknowledged write. ``lost``: number of acknowledged writes that are missing afterwards."""
+    """Hold the measurements of one run of a playbook during which a client has written."""
 
-    seconds: float
-    gap: float
-    lost: int
+    seconds: float  # how long the playbook took, or after how long the database was as expected
+    gap: float  # the most seconds without an acknowledged write
+    lost: int  # the number of acknowledged writes that are missing afterwards
 
 
 def run(name: str, inventory: Path, **variables: Any) -> float:
-    """Run a playbook, and return how long it took in seconds."""
+    """Run the named playbook and return its duration in seconds, or exit if it fails."""
     began = time.monotonic()
     outcome = testbed.run_playbook(name, inventory, **variables)
     if outcome.code:
@@ -49,7 +50,11 @@ def run(name: str, inventory: Path, **variables: Any) -> float:
 
 
 def run_until(condition: Callable[[], bool], name: str, inventory: Path, **variables: Any) -> float:
-    """Run a playbook to its end, and return after how many seconds the condition was met."""
+    """Run the named playbook to its end, and return after how many seconds the condition was met.
+
+    If the playbook ends or five minutes pass before that, the seconds until then are returned. Exits if the playbook
+    fails.
+    """
     began = time.monotonic()
     process = testbed.start_playbook(name, inventory, **variables)
     poll(lambda: condition() or process.poll() is not None, timeout=_TIMEOUT, pause=0.5)
@@ -61,7 +66,10 @@ def run_until(condition: Callable[[], bool], name: str, inventory: Path, **varia
 
 
 def measure(playbook: Callable[[], float]) -> Figures:
-    """``playbook``: returns how long it took."""
+    """Call ``playbook`` while a client writes to etcd, and return its time, the longest gap and the lost writes.
+
+    ``playbook`` runs a playbook, and returns the seconds that are to be reported.
+    """
     addresses = ",".join(client_targets(get_endpoints_info(testbed.LAB)).values())
     with Writer(addresses, "bench/", lab=testbed.LAB) as writer:
         seconds = playbook()
@@ -69,27 +77,36 @@ def measure(playbook: Callable[[], float]) -> Figures:
 
 
 def measure_switchover(inventory: Path, number: int) -> Figures:
-    """Each run names another member, so that the leader moves."""
+    """Move the leader of etcd with ``switchover`` while a client writes, and return the measurements.
+
+    The ``number`` of the run chooses the new leader, so that each run names another member and the leader moves.
+    """
     member = list(LOST.values())[number % len(LOST)]
     return measure(lambda: run("switchover", inventory, switchover_member=member))
 
 
 def measure_repair(inventory: Path, _number: int) -> Figures:
-    """A member has lost its disk."""
+    """Let one member of etcd lose its disk, run ``repair`` while a client writes, and return the measurements.
+
+    The time is that until the member votes again.
+    """
     lose_disk(testbed.LAB, BROKEN, POD)
     poll(has_started, timeout=_TIMEOUT, pause=0.5)
     return measure(lambda: repair_until_it_votes(inventory))
 
 
 def repair_until_it_votes(inventory: Path) -> float:
-    """Returns the seconds until the member votes again."""
+    """Run ``repair``, and return the seconds until the broken member of etcd votes again under a new ID."""
     address = client_targets(get_endpoints_info(testbed.LAB))[SURVIVOR]
     former = find_voter(address)
     return run_until(lambda: find_voter(address) not in ("", former), "repair", inventory)
 
 
 def find_voter(address: str) -> str:
-    """The ID of the member in the list of the others. Empty if it is missing or a learner."""
+    """Return the ID that the broken member has in the member list of the etcd at this address.
+
+    Returns "" if the member is not in the list, or is only a learner.
+    """
     response = request(testbed.LAB, "POST", f"{address}/v3/cluster/member/list", json={}, timeout=5)
     members = {member.get("name"): member for member in response.json()["members"]}
     member = members.get(POD, {"isLearner": True})
@@ -97,7 +114,10 @@ def find_voter(address: str) -> str:
 
 
 def has_started() -> bool:
-    """Whether etcd has started without data. It may end soon after that."""
+    """Return whether the etcd container of the broken member has started, even if it has ended since.
+
+    An etcd without data may end soon after its start.
+    """
     path = "jsonpath={.status.containerStatuses[?(@.name=='etcd')]['state.running','lastState.terminated']}"
     return bool(
         kubectl(testbed.LAB, BROKEN, "get", "pod", "-n", ETCD["namespace"], POD, "--ignore-not-found", "-o", path)
@@ -105,15 +125,20 @@ def has_started() -> bool:
 
 
 def measure_backup(inventory: Path, _number: int) -> Figures:
+    """Run ``backup`` into a temporary folder while a client writes to etcd, and return the measurements."""
     with tempfile.TemporaryDirectory() as folder:
         return measure(lambda: run("backup", inventory, backup_folder=folder))
 
 
 def measure_restore(inventory: Path, _number: int) -> Figures:
-    """Most clusters are lost. The time is that until the first write after a person has named the lost members."""
+    """Cut off three of etcd's five members, run ``failover`` and ``restore``, and return the measurements.
+
+    The time runs from the start of ``restore``, for which a person has named the lost members, until the first write.
+    Afterwards the lost clusters return, and their members are repaired.
+    """
     renew_survivors()
     targets = client_targets(get_endpoints_info(testbed.LAB))
-    # It continues with one of them, and the other one joins it later.
+    # The restored etcd continues with one of the two surviving members, and the other member joins later.
     addresses = ",".join(targets[name] for name in (SURVIVOR, SECOND_SURVIVOR))
     with Writer(addresses, "bench/", lab=testbed.LAB) as writer:
         testbed.fail(*((context, "partition", "") for context in LOST))
@@ -127,8 +152,11 @@ def measure_restore(inventory: Path, _number: int) -> Figures:
 
 
 def renew_survivors() -> None:
-    """Give the members that are not lost new Pods. Kubernetes makes a container wait that has restarted in the last ten
-    minutes. After an earlier run it has, but before an incident hardly any has."""
+    """Give the two members that will survive new Pods, one after the other, and wait until the lab is healthy.
+
+    Kubernetes delays the start of a container that has restarted in the last ten minutes. After an earlier run these
+    containers have restarted, whereas hardly any container has before a real incident.
+    """
     for pod in (SURVIVOR, SECOND_SURVIVOR):
         kubectl(testbed.LAB, "k8s-1", "delete", "pod", "-n", ETCD["namespace"], pod)
         if problems := testbed.wait_until_healthy():
@@ -136,12 +164,13 @@ def renew_survivors() -> None:
 
 
 def add_lost_clusters(inventory: Path) -> None:
+    """Connect the lost clusters again, repair their members and remove their marks, or exit if that fails."""
     testbed.heal()
     if (outcome := testbed.run_failback_and_repair(inventory, SHORT)).code:
         sys.exit(f"bench: failback failed:\n{outcome.errors}")
 
 
-# Playbook → how to measure it, and the longest time that it may take in seconds.
+# Playbook → how to measure it, and the longest time that it should take in seconds, or 0 if there is no target.
 MEASUREMENTS: dict[str, tuple[Callable[[Path, int], Figures], int]] = {
     "switchover": (measure_switchover, 0),
     "repair": (measure_repair, 30),
@@ -151,6 +180,7 @@ MEASUREMENTS: dict[str, tuple[Callable[[Path, int], Figures], int]] = {
 
 
 def main() -> None:
+    """Measure each chosen playbook several times, and print its median time, write gap and lost writes."""
     parser = argparse.ArgumentParser(description="Measure the playbooks that repair an etcd.")
     parser.add_argument("--only", choices=MEASUREMENTS, help="measure only this playbook")
     parser.add_argument("--runs", type=int, default=RUNS, metavar="N", help=f"runs of each (default: {RUNS})")

@@ -1,4 +1,4 @@
-"""Measures a ``site.yml`` that changes nothing beside a shell script, with etcd alone.
+"""Compare a run of ``site`` that changes nothing with the shell script ``by_hand.sh``, on a lab with only etcd.
 
 Run: make bench NAME=second_run
 """
@@ -23,12 +23,16 @@ from lab.inventory import CHARTS
 
 LAB = make_lab()
 DATA_PLANES = [node.name for node in LAB.nodes[1:]]
-_CRD_PARTS = 4  # applied in parallel
+_CRD_PARTS = 4  # the script applies the CRDs from this many files in parallel
 _NAMESPACES = ["namespace/kb-system", "namespace/etcd"]
 _ACCESS = [f"{kind}/kubeblocks-operator" for kind in ("sa", "clusterrole", "clusterrolebinding", "role", "rolebinding")]
 
 
 def run(command: list[str], folder: Path = ROOT) -> str:
+    """Run a command with the lab's kubeconfig in this folder, and return its output.
+
+    Exits if the command fails, or if its output is that of a playbook that has changed something.
+    """
     environment = make_environment(KUBECONFIG=str(LAB.kubeconfig))
     result = subprocess.run(command, capture_output=True, text=True, check=False, cwd=folder, env=environment)
     if result.returncode or re.search("changed=[1-9]", result.stdout):
@@ -37,7 +41,7 @@ def run(command: list[str], folder: Path = ROOT) -> str:
 
 
 def measure(command: list[str], folder: Path = ROOT) -> tuple[float, float]:
-    """Seconds of a command, and seconds of processor time with all its child processes."""
+    """Run a command, and return the seconds that it took and the processor seconds of it and its children."""
     before = os.times()
     run(command, folder)
     after = os.times()
@@ -46,6 +50,10 @@ def measure(command: list[str], folder: Path = ROOT) -> tuple[float, float]:
 
 
 def save_objects(path: Path, context: str, namespace: str, *names: str) -> None:
+    """Write the named Kubernetes objects of a cluster to a JSON file that ``kubectl apply`` accepts.
+
+    The status and all metadata but the name and the namespace are left out.
+    """
     listed = json.loads(kubectl(LAB, context, "get", "--namespace", namespace, "--output", "json", *names))
     for body in listed["items"]:
         body.pop("status", None)
@@ -54,7 +62,10 @@ def save_objects(path: Path, context: str, namespace: str, *names: str) -> None:
 
 
 def save_input(folder: Path) -> None:
-    """What the script applies: the objects and values of site. Again for each run, because tokens are renewed."""
+    """Write the objects, CRDs and Helm values that ``site`` has installed into a folder, for ``by_hand.sh``.
+
+    Each run of the script needs new files, because tokens are renewed.
+    """
     save_objects(folder / "control.json", "control", "kb-system", *_NAMESPACES, "secret/kubeblocks-contexts")
     save_objects(folder / "cluster.json", "control", "etcd", "clusters.apps.kubeblocks.io")
     documents = crds.KUBEBLOCKS.file.read_text().split("\n---\n")
@@ -70,7 +81,10 @@ def save_input(folder: Path) -> None:
 
 
 def measure_pair(name: str) -> tuple[float, ...]:
-    """Time and processor time of site, and the same of the script."""
+    """Run ``site`` and then the shell script, and print their times under this name.
+
+    Returns the seconds and the processor seconds of ``site``, followed by the same two values for the script.
+    """
     site = measure(make_command(LAB, "playbooks/site.yml", long_timeouts=False))
     with tempfile.TemporaryDirectory() as folder:
         save_input(Path(folder))
@@ -84,6 +98,7 @@ def measure_pair(name: str) -> tuple[float, ...]:
 
 
 def main() -> None:
+    """Install etcd on a new lab, and print the median times of a repeated ``site`` and of the shell script."""
     warn_if_busy()
     with running(LAB):
         succeed(LAB, "site")

@@ -1,7 +1,9 @@
-"""Measures a site that changes nothing, and status, with one PostgreSQL and with five. Run: make bench NAME=several
+"""Measure ``status`` and a ``site`` that changes nothing, with one PostgreSQL and with five.
 
-All members share the processors with Ansible here, unlike in real clusters. So five are compared with two things: with
-the lab that had only one, and with a run that chooses one of the five.
+Unlike in real clusters, all members share the processors with Ansible here. So the runs for five databases are compared
+with two things: with the lab when it had only one, and with runs that choose one of the five.
+
+Run: make bench NAME=several
 """
 
 from __future__ import annotations
@@ -22,6 +24,10 @@ PLAYBOOKS = ("site", "status")
 
 
 def run(lab: Lab, playbook: str, *words: str, may_change: bool = False) -> float:
+    """Run the named playbook on the lab, and return its duration in seconds.
+
+    Exits if the playbook fails, or if it changes something although ``may_change`` is not set.
+    """
     began = time.monotonic()
     result = run_playbook(lab, f"playbooks/{playbook}.yml", *words)
     if result.code or (any(result.changed.values()) and not may_change):
@@ -30,7 +36,10 @@ def run(lab: Lab, playbook: str, *words: str, may_change: bool = False) -> float
 
 
 def measure_busy_cores(seconds: float = 10) -> float:
-    """While no playbook runs."""
+    """Return how many cores of this machine are busy on average during the next ``seconds``.
+
+    Called while no playbook runs, this is what the idle lab takes.
+    """
 
     def read_idle_seconds() -> float:
         return float(Path("/proc/uptime").read_text().split()[1])
@@ -41,6 +50,7 @@ def measure_busy_cores(seconds: float = 10) -> float:
 
 
 def install(lab: Lab, count: int) -> None:
+    """Put ``count`` PostgreSQL databases into the lab's inventory, run ``site`` twice, and print the idle load."""
     entries = [{"name": f"db{number}"} for number in range(count)]
     variables = {"postgresql_clusters": entries, "postgresql_storage": "1Gi", "etcd_heartbeat_interval": 100}
     (lab.inventory / "group_vars/all/postgresql.yml").write_text(json.dumps(variables))
@@ -50,7 +60,10 @@ def install(lab: Lab, count: int) -> None:
 
 
 def measure(lab: Lab, name: str, *words: str) -> dict[str, float]:
-    """The median seconds of each playbook."""
+    """Run ``site`` and ``status`` several times, print their times, and return the median seconds by playbook.
+
+    ``name`` describes the case in the output, and ``words`` are further arguments for both playbooks.
+    """
     seconds = {playbook: [run(lab, playbook, *words) for _run in range(RUNS)] for playbook in PLAYBOOKS}
     for playbook, each in seconds.items():
         print(format_median(f"{playbook} with {name}", each, f" ({machine()})"), flush=True)
@@ -58,6 +71,7 @@ def measure(lab: Lab, name: str, *words: str) -> dict[str, float]:
 
 
 def main() -> None:
+    """Measure both playbooks on a new lab with one PostgreSQL and then with five, and print the ratios."""
     warn_if_busy()
     with running(make_lab()) as lab:
         install(lab, 1)

@@ -1,1 +1,1 @@
-"""The lab: real Kubernetes clusters on one machine, for development and tests of this collection."""
+"""Run the lab: real Kubernetes clusters on one machine, for the development and tests of this collection."""

@@ -1,4 +1,4 @@
-"""``python -m lab`` runs the command ``lab``."""
+"""Run the command ``lab`` as ``python -m lab``."""
 
 from __future__ import annotations
 

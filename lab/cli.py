@@ -1,4 +1,4 @@
-"""The command ``lab``."""
+"""Parse the arguments of the command ``lab``, and run its subcommands."""
 
 from __future__ import annotations
 
@@ -32,7 +32,11 @@ from lab.settings import (
 
 
 def main(arguments: Sequence[str] | None = None) -> int:
-    """Run one command and return its exit code. Errors are printed as one message."""
+    """Run one subcommand of ``lab``, and return its exit code.
+
+    A LabError is printed as one message and gives the exit code 1. Ctrl-C gives 130. Without ``arguments``, those of
+    the command line are used.
+    """
     options = _parser().parse_args(arguments)
     started = time.monotonic()
 

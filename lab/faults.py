@@ -1,4 +1,7 @@
-"""Break clusters for tests and repair them. Each fault is saved before it is applied, so that heal always finds it."""
+"""Break the clusters of a lab for tests, and repair them.
+
+Each fault is saved in ``faults.json`` before it is applied, so that ``heal`` finds it even after an interruption.
+"""
 
 from __future__ import annotations
 
@@ -22,14 +25,16 @@ from lab.system import run
 OBSERVER = "observer"
 KINDS = ("api", "data", "partition", "asymmetric", "slow", "freeze", "wipe", "full", "rebuild")
 _EXCLUSIVE = {"freeze", "wipe", "full", "rebuild"}
-# A file system in memory that has just room for the data. The shell's own folder is still the one below it.
+# Mounts a small file system in memory over the volume, copies the data into it, and fills the rest. The shell's working
+# directory is still the folder below that mount, so "." is the original data.
 _FILL = """
 mountpoint -q "$0" && exit
 cd "$0" && size=$(du -sk --apparent-size . | cut -f 1) &&
   mount -t tmpfs -o "size=$((2 * size + 1024))k" full "$0" || exit
 cp -a . "$0" && ! cat /dev/zero >"$0/.filling"
 """
-# If the provisioner has emptied it, because its claim was deleted, the folder below it is emptied too.
+# Unmounts the full file system, and replaces the content of the folder below with its data. So if the provisioner has
+# emptied the volume in the meantime, because its claim was deleted, the folder below is emptied too.
 _MAKE_ROOM = """
 mountpoint -q "$0" || exit 0
 cd "$0" && rm -f .filling && umount --lazy "$0" && find "$0" -mindepth 1 -delete && cp -a . "$0"
@@ -39,13 +44,13 @@ _API_FAULTS = {"api", "partition", "asymmetric", "freeze"}
 
 @dataclass(frozen=True)
 class Fault:
-    """One fault. ``direction``: the direction in which an asymmetric fault still lets packets pass."""
+    """Describe one fault of a cluster of the lab, or of the Ansible host's connection to all clusters."""
 
-    context: str
-    how: str
-    direction: str = ""
-    since: float = 0.0
-    done: bool = False
+    context: str  # the broken cluster, or OBSERVER for the Ansible host
+    how: str  # one of KINDS, or OBSERVER
+    direction: str = ""  # "in" or "out": the direction in which an asymmetric fault still lets packets pass
+    since: float = 0.0  # when the fault began, in seconds since the epoch
+    done: bool = False  # False while the fault is being applied, or if that was interrupted
 
     def __str__(self) -> str:
         text = self.how if not self.direction else f"{self.how} ({self.direction} passes)"
@@ -53,6 +58,7 @@ class Fault:
 
 
 def active_faults(lab: Lab) -> list[Fault]:
+    """Return the faults that are saved for this lab, including those that were not completely applied."""
     try:
         return [Fault(**record) for record in json.loads(_state_file(lab).read_text())]
     except FileNotFoundError:
@@ -60,16 +66,22 @@ def active_faults(lab: Lab) -> list[Fault]:
 
 
 def of_context(lab: Lab, context: str) -> list[Fault]:
+    """Return the active faults of one context, or those of the Ansible host if ``context`` is ``OBSERVER``."""
     return [fault for fault in active_faults(lab) if fault.context == context]
 
 
 def blocks_api(lab: Lab, node: Node) -> bool:
-    """Whether a fault prevents the Ansible host from reaching this node's API server."""
+    """Return whether an active fault prevents the Ansible host from reaching this node's API server."""
     return bool(of_context(lab, OBSERVER)) or any(fault.how in _API_FAULTS for fault in of_context(lab, node.name))
 
 
 def fail(lab: Lab, fault: Fault, log: Log) -> bool:
-    """Apply a fault. Returns False if it is already active."""
+    """Apply a fault to the lab, where it stays until it is healed.
+
+    Returns False if the same fault is already active, and True otherwise. Raises LabError if the context does not
+    exist, or if the fault is not possible there, for example because the cluster has no volumes or has a conflicting
+    fault.
+    """
     node = None if fault.context == OBSERVER else lab.node(fault.context)
     existing = of_context(lab, fault.context)
     if any((known.how, known.direction) == (fault.how, fault.direction) and known.done for known in existing):
@@ -102,7 +114,11 @@ def _require_possible(node: Node, fault: Fault, existing: list[Fault]) -> None:
 
 
 def heal(lab: Lab, context: str | None, log: Log, kept: Collection[Fault] = ()) -> list[Fault]:
-    """Remove the faults of one context or of all, and return them. If interrupted, run it again."""
+    """Remove the faults of one context, or of all contexts if ``context`` is None, and return those faults.
+
+    The faults in ``kept`` stay active. Wiped volumes get their data back, and a rebuilt cluster is replaced by the old
+    cluster. If the call is interrupted, repeat it. Raises LabError if the context does not exist.
+    """
     if context not in (None, OBSERVER):
         lab.node(context)
     healing = [fault for fault in active_faults(lab) if context in (None, fault.context) and fault not in kept]
@@ -123,7 +139,11 @@ def heal(lab: Lab, context: str | None, log: Log, kept: Collection[Fault] = ()) 
 
 
 def forget_replaced_clusters(lab: Lab) -> None:
-    """Keep each cluster that ``rebuild`` has made for good: ``heal`` no longer restores the old one."""
+    """Make each cluster that the fault ``rebuild`` has created permanent.
+
+    The data of the old cluster is deleted and the fault is no longer active, so ``heal`` does not restore the old
+    cluster.
+    """
     rebuilt = [fault for fault in active_faults(lab) if fault.how == "rebuild" and fault.done]
     for fault in rebuilt:
         shutil.rmtree(_old_data(lab.node(fault.context)), ignore_errors=True)
@@ -131,7 +151,7 @@ def forget_replaced_clusters(lab: Lab) -> None:
 
 
 def enforce(lab: Lab) -> None:
-    """Apply the saved faults: packet rules, delay programs and frozen cgroups."""
+    """Make the packet rules, delay programs and frozen cgroups of the lab match its saved faults."""
     _apply(lab, active_faults(lab))
 
 
@@ -162,12 +182,12 @@ def _save(lab: Lab, faults: list[Fault]) -> None:
 
 
 def _wipe(node: Node) -> None:
-    """Empty all volumes. Their content is kept until the fault is healed."""
+    """Empty all volumes of the node, and keep their content aside until the fault is healed."""
     cgroups.freeze(f"{node.cgroup}/kubepods")
     for volume in _volumes(node):
         backup = node.data / "wiped" / volume.name
         if backup.exists():
-            continue  # done by an interrupted wipe
+            continue  # an earlier, interrupted wipe has emptied this volume
         partial = backup.with_name(f".{backup.name}")
         partial.mkdir(parents=True, exist_ok=True)
         for entry in volume.iterdir():
@@ -194,7 +214,10 @@ def _restore_volumes(node: Node) -> None:
 
 
 def _run_for_volumes(node: Node, script: str) -> None:
-    """With the mounts of the node, while its Pods stand still. Their containers then start again."""
+    """Run a shell script for each volume in the node's mount namespace, while the node's Pods are frozen.
+
+    The script gets the folder of the volume as ``$0``. The containers that use a volume restart afterwards.
+    """
     enter = ["nsenter", "--mount", f"--target={machine.supervisor(node).get_pid()}"]
     cgroups.freeze(f"{node.cgroup}/kubepods")
     try:
@@ -209,7 +232,10 @@ def _volumes(node: Node) -> list[Path]:
 
 
 def _kill_volume_users(node: Node) -> None:
-    """Kill the processes that have a volume mounted: they restart and read the changed data."""
+    """Kill the processes that have a volume mounted, and thaw the Pods of the node.
+
+    The killed containers restart and read the changed data.
+    """
     pattern = re.compile(re.escape(str(node.volumes)) + r"/| - tmpfs full ")
     for pid in cgroups.processes(f"{node.cgroup}/kubepods"):
         with suppress(OSError):

@@ -1,4 +1,4 @@
-"""Packet rules for the faults, in separate iptables chains."""
+"""Set the packet rules that cause the lab's network faults, in iptables chains of their own."""
 
 from __future__ import annotations
 
@@ -19,7 +19,10 @@ Rules = dict[str, list[str]]
 
 
 def node_rules(faults: Iterable[tuple[str, str]]) -> Rules:
-    """The iptables rules of a node, by chain, for its faults, given as (how, direction). The first match wins."""
+    """Return the iptables rules that cause these faults on a node, by the name of their chain.
+
+    Each fault is a pair of ``Fault.how`` and ``Fault.direction``. In a chain, the first matching rule wins.
+    """
     rules: Rules = {"LAB-IN": [], "LAB-OUT": [], "LAB-API": []}
     for how, direction in sorted(faults):
         if how == "api":
@@ -41,18 +44,23 @@ def node_rules(faults: Iterable[tuple[str, str]]) -> Rules:
 
 
 def set_node_rules(node: Node, rules: Rules) -> None:
+    """Replace the lab's iptables rules in the node's network namespace, if that namespace exists."""
     if node.namespace in namespaces():
         _install(["ip", "netns", "exec", node.namespace], _NODE_HOOKS, rules, node.name)
 
 
 def set_host_isolated(lab: Lab, isolated: bool) -> None:
-    """Disconnect the Ansible host from the lab's bridge, or connect it again. Traffic between nodes is not affected."""
+    """Disconnect the Ansible host from the lab's bridge, or connect it again.
+
+    The traffic between the nodes is not affected.
+    """
     rules = {chain: ["-j DROP"] if isolated else [] for chain in _host_hooks(lab)}
     if isolated or _host_chains_exist(lab):
         _install([], _host_hooks(lab), rules, "the host")
 
 
 def remove_host_rules(lab: Lab) -> None:
+    """Delete this lab's iptables chains on the host, and the rules that jump to them."""
     if not _host_chains_exist(lab):
         return
     for chain, (hook, match) in _host_hooks(lab).items():
@@ -74,7 +82,7 @@ def _host_chains_exist(lab: Lab) -> bool:
 
 
 def _install(prefix: list[str], hooks: dict[str, tuple[str, tuple[str, ...]]], rules: Rules, where: str) -> None:
-    """Replace the rules of the chains in one step, then add missing jumps to them."""
+    """Replace the rules of the chains in one step, and then add the missing jumps to these chains."""
     lines = ["*mangle", *(f":{chain} - [0:0]" for chain in hooks)]
     lines += [f"-A {chain} {rule}" for chain, chain_rules in rules.items() for rule in chain_rules]
     text = "\n".join([*lines, "COMMIT", ""])

@@ -1,4 +1,4 @@
-"""Writes the lab's kubeconfig with all contexts, and its Ansible inventory."""
+"""Write the lab's kubeconfig with all contexts, and its Ansible inventory."""
 
 from __future__ import annotations
 
@@ -16,12 +16,12 @@ from lab.cluster import pki
 from lab.settings import API_PORT, CILIUM, CONTROL, OLDER_KUBEBLOCKS, SEPARATE, Lab, Node, write_atomically
 
 CHARTS = Path(__file__).parent / "charts"
-ACCEPTED = ["network_policy.ignored"]  # without Cilium
+ACCEPTED = ["network_policy.ignored"]  # the risks that a lab without Cilium must accept
 _SEPARATE = {"kubeblocks_network": "load_balancer", "load_balancer_addresses": "{{ lab_pool | default([]) }}"}
 
 
 def write(lab: Lab) -> None:
-    """Write ``kubeconfig`` and ``inventory/`` to the lab's folder."""
+    """Write the file ``kubeconfig`` and the Ansible inventory ``inventory/`` into the lab's folder."""
     merged: dict[str, object] = {"apiVersion": "v1", "kind": "Config", "current-context": CONTROL}
     parts = [pki.kubeconfig(node, "admin") for node in lab.nodes]
     merged |= {key: [part[key][0] for part in parts] for key in ("clusters", "users", "contexts")}
@@ -47,7 +47,7 @@ def _host_variables(node: Node) -> dict[str, object] | None:
 
 
 def _mesh_variables(node: Node) -> dict[str, object]:
-    """The usual variables of a host, and chart values that nodes in network namespaces need."""
+    """Return a host's variables for Cilium, with the chart values that a node in a network namespace needs."""
     return {
         "cluster_mesh_id": node.index + 1,
         "cluster_mesh_pod_cidrs": [node.pod_network],
@@ -78,7 +78,7 @@ def _list_older_variables() -> dict[str, object]:
 
 
 def _collection_variables(lab: Lab) -> dict[str, object]:
-    """Variables of the collection, with the lab's charts and images instead of the public ones."""
+    """Return the variables of the collection, with the lab's charts and images instead of the public ones."""
     return {
         "kubeblocks_kubeconfig": str(lab.kubeconfig),
         "kubeblocks_helm_binary": str(tools() / "helm"),

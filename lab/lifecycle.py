@@ -1,4 +1,7 @@
-"""``lab up`` and ``lab down``. Both can be interrupted and repeated."""
+"""Start and delete a lab, as ``lab up`` and ``lab down`` do.
+
+Both can be interrupted and repeated.
+"""
 
 from __future__ import annotations
 
@@ -20,13 +23,16 @@ from lab.cluster.supervisor import Supervisor
 from lab.settings import ROUTES, STATE_ROOT, Lab, LabError, all_labs, load
 from lab.system import raise_limits, require_root
 
-# Seconds after which an API server is ready on a slow machine. Usually it takes 3.
+# The machine counts as slow if the first API server needs more than these seconds to become ready. Usually it needs 3.
 _SLOW_START = 20.0
 
 
 @contextmanager
 def locked(name: str) -> Iterator[None]:
-    """Lock the lab, so that only one command changes it at a time."""
+    """Lock the lab of this name during the block, so that only one command changes it at a time.
+
+    Waits while another command holds the lock. Raises LabError if the user is not root.
+    """
     require_root()
     STATE_ROOT.mkdir(parents=True, exist_ok=True)
     with (STATE_ROOT / f".{name}.lock").open("w") as lock:
@@ -35,9 +41,13 @@ def locked(name: str) -> Iterator[None]:
 
 
 def up(lab: Lab, log: Log, *, for_demo: bool = False) -> bool:
-    """Start the lab and wait until all clusters are ready. Returns False if everything was running already.
+    """Build what the lab needs, start its clusters, and wait until they are ready.
 
-    ``for_demo``: without what ``make demo`` does not use.
+    Also writes the kubeconfig and the inventory. Active faults stay, and a cluster whose API server they block is not
+    awaited. ``for_demo`` leaves out the builds that ``make demo`` does not use.
+
+    Returns True if a process was started, and False if everything was running already. Raises LabError if the lab
+    exists with other settings, if another lab has its address range, or if a cluster does not become ready.
     """
     require_root()
     if lab.profile == "pods":
@@ -89,9 +99,10 @@ def _check_existing_labs(lab: Lab) -> None:
 
 
 def _start_nodes(lab: Lab, log: Log) -> list[bool]:
-    """Start the nodes at once, or one after another if the first one shows that this machine is slow.
+    """Start the nodes at once, or one after another if the first node shows that this machine is slow.
 
-    Several API servers that start at the same time on a slow machine exceed their own time limits.
+    Returns for each node whether it had to be started. Several API servers that start at the same time on a slow
+    machine exceed their own time limits.
     """
     started, is_slow = [], False
     for node in lab.nodes:
@@ -108,6 +119,7 @@ def _start_nodes(lab: Lab, log: Log) -> list[bool]:
 
 
 def mesh_supervisor(lab: Lab) -> Supervisor:
+    """Return the supervisord that runs ``lab.service_mirror``, the lab's stand-in for global Services."""
     return Supervisor(lab.folder / "mesh", lab.mesh_namespace, lab.mesh_cgroup)
 
 
@@ -135,7 +147,10 @@ def _wait_until_ready(lab: Lab, log: Log) -> None:
 
 
 def down(name: str, log: Log) -> bool:
-    """Stop the lab and delete all its data. Returns False if it does not exist."""
+    """Stop the lab of this name, and delete all its data.
+
+    Returns False if there is no such lab, and True otherwise.
+    """
     with locked(name):
         lab = load(name)
         if lab is None:

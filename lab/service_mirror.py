@@ -1,10 +1,10 @@
-"""A stand-in for the global Services of a mesh, for labs with plain routes between the clusters.
+"""Imitate the global Services of a mesh, in labs that have plain routes between their clusters.
 
 If a Service has the annotation ``service.cilium.io/global: "true"`` in several clusters, each of them gets the Pods of
 the others as backends, in additional EndpointSlices. While a cluster does not respond, the others keep its backends, as
 in a mesh. There are no policies, no health checks and no encryption.
 
-Run as ``python -m lab.service_mirror NAME`` in a separate network namespace.
+The lab runs this module as ``python -m lab.service_mirror NAME`` in a separate network namespace.
 """
 
 from __future__ import annotations
@@ -28,7 +28,11 @@ Exports = dict[tuple[str, str], list[dict[str, Any]]]  # (namespace, name) of a 
 
 
 def exported_slices(services: list[dict[str, Any]], slices: list[dict[str, Any]]) -> Exports:
-    """The global Services of a cluster, each with the EndpointSlices that other clusters should get."""
+    """Return the global Services of a cluster, each with the EndpointSlices that other clusters should get.
+
+    The keys are pairs of namespace and name. A Service that is not shared has an empty list. EndpointSlices that this
+    program has copied from other clusters are left out.
+    """
     exports: Exports = {}
     for service in services:
         metadata = service["metadata"]
@@ -49,7 +53,11 @@ def exported_slices(services: list[dict[str, Any]], slices: list[dict[str, Any]]
 
 
 def desired_slices(context: str, exports: Mapping[str, Exports]) -> Slices:
-    """The EndpointSlices that ``context`` should have for the backends of the others. ``exports``: by context."""
+    """Return the EndpointSlices that give the global Services of one cluster the backends of the others.
+
+    ``exports`` has the result of ``exported_slices`` for each context, including ``context`` itself. The keys of the
+    result are pairs of namespace and name.
+    """
     result: Slices = {}
     for namespace, service in exports[context]:
         for peer, peer_exports in exports.items():
@@ -79,7 +87,11 @@ def _copy(namespace: str, name: str, service: str, original: dict[str, Any]) -> 
 
 
 class Peer:
-    """One cluster: its exports when it last responded, and the EndpointSlices that it got from others."""
+    """Read and write the EndpointSlices of one cluster.
+
+    ``exports`` has the global Services that the cluster had when it last responded. ``imports`` has the EndpointSlices
+    that it got from other clusters, and is None before its first response.
+    """
 
     def __init__(self, api: Api) -> None:
         self.api = api
@@ -88,6 +100,10 @@ class Peer:
         self.reachable = False
 
     def read(self) -> None:
+        """Read the cluster's Services and EndpointSlices into ``exports`` and ``imports``.
+
+        If a request fails, both keep their values, and ``reachable`` becomes False.
+        """
         try:
             services = self.api.get("/api/v1/services?resourceVersion=0")["items"]
             slices = self.api.get("/apis/discovery.k8s.io/v1/endpointslices?resourceVersion=0")["items"]
@@ -103,6 +119,10 @@ class Peer:
         }
 
     def write(self, slices: Slices) -> None:
+        """Apply these EndpointSlices in the cluster, and delete the other ones that this program has created.
+
+        Does nothing if the last ``read`` has failed. An error is printed and not raised.
+        """
         if not self.reachable or self.imports is None:
             return
         try:
@@ -128,6 +148,10 @@ def _same(existing: dict[str, Any] | None, body: dict[str, Any]) -> bool:
 
 
 def main() -> int:
+    """Copy the EndpointSlices of global Services between the clusters once a second, until killed.
+
+    The first argument of the command line is the name of the lab. Returns the exit code 2 if there is no such lab.
+    """
     lab, peers = load(sys.argv[1]), dict[str, Peer]()
     if lab is None:
         sys.stderr.write(f"mesh: there is no lab {sys.argv[1]!r}\n")

@@ -1,4 +1,4 @@
-"""``lab status``: clusters, processes and active faults."""
+"""Read and print the state of a lab's clusters, processes and faults, as ``lab status`` does."""
 
 from __future__ import annotations
 
@@ -16,7 +16,13 @@ from lab.system import run
 
 
 def read_status(lab: Lab) -> dict[str, Any]:
-    """The status of the lab, in the form of ``lab status --json``."""
+    """Return the status of the lab as the dictionary that ``lab status --json`` prints.
+
+    Its keys are ``name``, ``range``, ``profile``, ``contexts``, ``mesh`` (the state of each process of the stand-in for
+    global Services) and ``observer`` (the faults of the Ansible host). Each entry of ``contexts`` has the URL
+    ``server``, the booleans ``api`` and ``node`` for readiness, the state of each of its ``processes``, and its
+    ``faults``.
+    """
     contexts = {node.name: _node_status(lab, node) for node in lab.nodes}
     mesh = lifecycle.mesh_supervisor(lab)
     return {
@@ -52,7 +58,10 @@ def _is_unused_delay(name: str, record: dict[str, Any]) -> bool:
 
 
 def print_status(lab: Lab, *, as_json: bool) -> int:
-    """Print the status. Returns 0 if all contexts without faults are healthy, else 1."""
+    """Print the status of the lab as a table or as JSON, and return the exit code of ``lab status``.
+
+    The exit code is 0 if all contexts without faults are healthy, and 1 otherwise.
+    """
     status = read_status(lab)
     if as_json:
         sys.stdout.write(json.dumps(status, indent=1) + "\n")
@@ -92,7 +101,10 @@ def _print_table(status: dict[str, Any]) -> None:
 
 
 def ping_times(node: Node, count: int = 10) -> tuple[float, float, float] | None:
-    """Minimum, mean and maximum round trip from the host to the node in milliseconds; None without an answer."""
+    """Ping the node from the host, and return the minimum, mean and maximum round trip in milliseconds.
+
+    Returns None if the node does not answer.
+    """
     result = run(["ping", "-n", "-q", "-i", "0.2", "-W", "2", "-c", str(count), node.address], what="ping", check=False)
     match = re.search(r"= ([\d.]+)/([\d.]+)/([\d.]+)/", result.stdout)
     if match is None:

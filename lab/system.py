@@ -1,4 +1,4 @@
-"""Requirements of the lab on this machine: packages, cgroups and kernel settings."""
+"""Run programs, and check and provide what the lab needs of this machine: packages, cgroups and limits."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ POSTGRESQL, IMAGE_REGISTRY, JDBC, BROWSER, FALSE_CLOCK = "postgresql", "registry
 JDBC_DRIVER = "/usr/share/java/postgresql.jar"
 _FONT = "/usr/share/fonts/truetype/dejavu/DejaVuSans.ttf"
 _MORE_PACKAGES = {
-    # Its agent compiles BPF programs and runs ipset, and its tests run Python.
+    # Cilium's agent compiles BPF programs and runs ipset, and the tests of the mesh run Python.
     CILIUM: {"clang-19": "/usr/bin/clang-19", "ipset": "/usr/sbin/ipset", "python3": "/usr/bin/pydoc3"},
     POSTGRESQL: {"curl": "/usr/bin/curl", "python3": "/usr/bin/pydoc3"},
     JDBC: {"default-jdk-headless": "/usr/bin/javac", "libpostgresql-jdbc-java": JDBC_DRIVER},
@@ -57,9 +57,10 @@ def run(
     env: Mapping[str, str] | None = None,
     errors: Path | None = None,
 ) -> subprocess.CompletedProcess[str]:
-    """Run a program and wait for it. ``what`` completes the message if it fails: "cannot <what>: …".
+    """Run a program until it ends, and return its exit code and its output as text.
 
-    ``errors``: a file for its error output, which others can read while it runs.
+    If the program fails and ``check`` is set, raises LabError with the message "cannot <what>: …". ``errors`` is a file
+    for the program's error output, which others can read while the program runs.
     """
     with errors.open("w") if errors else nullcontext(subprocess.PIPE) as stderr:
         result = subprocess.run(  # noqa: PLW1510 - checked below, with a better message
@@ -74,6 +75,7 @@ def run(
 
 
 def require_root() -> None:
+    """Raise LabError unless this process runs as root."""
     if os.geteuid() != 0:
         raise LabError(
             "the lab needs root to create network namespaces, mounts and cgroups, but the user ID is "
@@ -82,10 +84,10 @@ def require_root() -> None:
 
 
 def raise_limits() -> list[str]:
-    """Raise inotify limits that are too low; returns the changed settings.
+    """Increase the kernel's inotify limits if they are too low, and return the changes as ``name=value``.
 
-    Each kubelet and containerd uses inotify instances: the default of 128 per user is enough for about eight nodes.
-    The limits stay raised, because other programs may need them by then.
+    Each kubelet and containerd uses inotify instances: the default of 128 per user is enough for about eight nodes. The
+    limits stay raised after the lab has ended, because other programs may need them by then.
     """
     raised = []
     for name, minimum in (("max_user_instances", 8192), ("max_user_watches", 524288)):
@@ -97,6 +99,7 @@ def raise_limits() -> list[str]:
 
 
 def require_cgroups() -> None:
+    """Raise LabError unless this machine uses cgroups of version 2, or has the freezer of version 1."""
     hierarchies = cgroup_hierarchies()
     if "freezer" not in hierarchies and not uses_cgroup2():
         raise LabError(
@@ -106,12 +109,18 @@ def require_cgroups() -> None:
 
 
 def uses_cgroup2() -> bool:
-    """Whether version 2 controls everything; otherwise each controller has a hierarchy of version 1."""
+    """Return whether this machine uses only cgroups of version 2, mounted at ``/sys/fs/cgroup``.
+
+    Otherwise each controller has a hierarchy of version 1.
+    """
     return cgroup_hierarchies().get("unified") == _CGROUPS
 
 
 def cgroup_hierarchies() -> dict[str, Path]:
-    """Mounted cgroup hierarchies: name (``freezer``, ``cpu,cpuacct`` …) → folder. That of version 2 is ``unified``."""
+    """Return the folders of the mounted cgroup hierarchies, by their names.
+
+    The hierarchies of version 1 have names such as ``freezer`` or ``cpu,cpuacct``. That of version 2 is ``unified``.
+    """
     hierarchies = {}
     for line in Path("/proc/mounts").read_text().splitlines():
         _, path, kind, *_ = line.split()
@@ -122,12 +131,20 @@ def cgroup_hierarchies() -> dict[str, Path]:
 
 
 def missing_packages(purpose: str) -> list[str]:
+    """Return the names of the Debian packages that are needed for this purpose and are not installed.
+
+    ``purpose`` is a network of the lab, or a constant such as ``POSTGRESQL``. The packages that every lab needs always
+    count. A package counts as installed if one known file of it exists.
+    """
     packages = PACKAGES | _MORE_PACKAGES.get(purpose, {})
     return [name for name, file in sorted(packages.items()) if not Path(file).exists()]
 
 
 def install_packages(purpose: str = ROUTES) -> list[str]:
-    """Install the missing Debian packages for a network or another purpose; returns their names."""
+    """Install the missing Debian packages for a network or another purpose, and return their names.
+
+    Raises LabError if packages are missing and cannot be installed, for example without root or without apt-get.
+    """
     missing = missing_packages(purpose)
     if not missing:
         return []
@@ -149,10 +166,11 @@ def install_packages(purpose: str = ROUTES) -> list[str]:
 
 @contextmanager
 def no_services_started() -> Iterator[None]:
-    """Prevent Debian from starting the services of new packages, such as containerd and HAProxy.
+    """Prevent Debian from starting the services of packages that are installed during the block.
 
-    The lab needs only their programs. RUNLEVEL=1 is not enough, because systemd ignores it.
-    An existing policy is kept. The lab's policy has no effect after this process has ended, even if it was killed.
+    The lab needs only the programs of packages such as containerd and HAProxy. RUNLEVEL=1 is not enough, because
+    systemd ignores it, so a ``policy-rc.d`` is written. An existing policy is kept. The lab's policy has no effect
+    after this process has ended, even if the process was killed.
     """
     if POLICY.exists():
         yield

@@ -1,1 +1,1 @@
-"""Builds of the lab: programs, CRDs, charts and container images, cached by the content of their sources."""
+"""Build the lab's programs, CRDs, charts and container images, and cache them by a hash of their sources."""

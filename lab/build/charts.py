@@ -1,4 +1,4 @@
-"""MetalLB's chart: the templates in ``lab/charts`` and the CRDs of its Go module."""
+"""Build MetalLB's Helm chart from the templates in ``lab/charts`` and the CRDs of its Go module."""
 
 from __future__ import annotations
 
@@ -16,11 +16,12 @@ _NAMESPACE = "OF-THE-RELEASE"  # placeholder, replaced by the template expressio
 
 
 def metallb_chart() -> Path:
-    """The chart's folder, created by ``lab build``."""
+    """Return the folder in the cache in which ``lab build`` creates MetalLB's Helm chart."""
     return build_path("charts", "metallb", _key())
 
 
 def build_charts(log: Log) -> Path:
+    """Build MetalLB's Helm chart with its CRDs unless the cache has it, and return the chart's folder."""
     METALLB.build(log)
 
     def make(folder: Path) -> None:
@@ -31,7 +32,10 @@ def build_charts(log: Log) -> Path:
 
 
 def crd_template(crds: list[dict[str, Any]]) -> str:
-    """CRDs as a template: Helm does not upgrade CRDs in the folder ``crds/``."""
+    """Return the text of a Helm template that creates MetalLB's CRDs if the value ``crds.enabled`` is set.
+
+    A template is needed because Helm does not upgrade the CRDs in a chart's folder ``crds/``.
+    """
     converted = [add_conversion(crd, _NAMESPACE) for crd in crds]
     text = yaml.dump_all(converted, Dumper=yaml.CSafeDumper, sort_keys=False, explicit_start=True)
     text = text.replace("{{", '{{ "{{" }}').replace(_NAMESPACE, "{{ .Release.Namespace }}")
@@ -39,9 +43,10 @@ def crd_template(crds: list[dict[str, Any]]) -> str:
 
 
 def add_conversion(crd: dict[str, Any], namespace: str) -> dict[str, Any]:
-    """Add the conversion webhook to a CRD with several versions; the module's files lack it.
+    """Return the CRD with MetalLB's conversion webhook in this namespace, or unchanged if it has one version.
 
-    MetalLB's controller writes its CA into this block, and serves no webhooks if the block is missing.
+    The files of the Go module lack the block ``conversion``. MetalLB's controller writes its CA into this block, and
+    serves no webhooks if the block is missing.
     """
     if len(crd["spec"]["versions"]) == 1:
         return crd

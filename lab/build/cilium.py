@@ -1,4 +1,4 @@
-"""Images of Cilium: its programs, the BPF sources that the agent compiles, and the tools that the agent runs."""
+"""Define Cilium's images, with its programs and with the BPF sources and tools that its agent needs."""
 
 from __future__ import annotations
 
@@ -30,7 +30,11 @@ _PASSWD = f"nobody:x:{NOBODY}::/tmp:/bin/false\n"
 
 
 def build_sources(log: Log) -> Path:
-    """BPF sources of the Go module without tests, and the files of clustermesh-apiserver."""
+    """Collect the files for Cilium's images in the cache unless they are there, and return their folder.
+
+    These are the BPF sources of the Go module without their tests, which the agent compiles, and the files
+    ``etcd-config.yaml`` and ``passwd`` of clustermesh-apiserver.
+    """
 
     def make(folder: Path) -> None:
         module = ALL["cilium"]
@@ -53,7 +57,7 @@ def _key() -> str:
 
 def _agent_files() -> Files:
     bpf = _sources() / "bpf"
-    # The variant that the host uses: the other one has separate tables, without the node's rules.
+    # Use the host's variant of iptables, nft or legacy. The other variant has separate tables without the node's rules.
     variant = Path("/usr/sbin/iptables").resolve().name
     commands = [f"{family}{suffix}" for family in ("iptables", "ip6tables") for suffix in ("", "-save", "-restore")]
     links = dict.fromkeys(commands, f"/usr/sbin/{variant}") | {name: f"/usr/sbin/{name}" for name in ("ipset", "tc")}

@@ -1,4 +1,4 @@
-"""Files of Debian packages for the images."""
+"""List the files of this machine's Debian packages that go into the lab's images."""
 
 from __future__ import annotations
 
@@ -16,16 +16,17 @@ PYTHON = Path("/usr/bin/python3")
 # Parts of Python's library that the lab's images do not need.
 _UNUSED = {"__pycache__", "distutils", "ensurepip", "idlelib", "lib2to3", "pydoc_data", "test", "tkinter"}
 
-Files = dict[str, Path | str]
+Files = dict[str, Path | str]  # path in an image → file on this machine, or a str as the target of a symbolic link
 
 
 def busybox(folder: str = "bin") -> Files:
+    """Return the files that put BusyBox into this folder of an image, with a symbolic link for each applet."""
     applets = run([str(BUSYBOX), "--list"], what="list the applets of busybox").stdout.split()
     return {f"{folder}/busybox": BUSYBOX, **{f"{folder}/{name}": "busybox" for name in applets if name != "busybox"}}
 
 
 def python() -> Files:
-    """Debian's Python with its standard library."""
+    """Return the files that put Debian's Python into an image, with its standard library and shared libraries."""
     program = PYTHON.resolve()
     library = Path("/usr/lib") / program.name
     modules = [path for path in sorted(library.rglob("*")) if path.is_file() and not _is_unused(path, library)]
@@ -45,7 +46,10 @@ def _is_unused(path: Path, library: Path) -> bool:
 
 
 def with_libraries(programs: Iterable[Path]) -> Files:
-    """Programs and plugins under their paths on this machine, with all libraries that they are linked to."""
+    """Return the files that put these programs or plugins into an image, with their shared libraries.
+
+    Each file has the same path in the image as on this machine.
+    """
     return {
         name: path
         for program in programs
@@ -55,7 +59,10 @@ def with_libraries(programs: Iterable[Path]) -> Files:
 
 @cache
 def libraries(program: Path) -> Files:
-    """The libraries that a program is linked to, and its loader, under their paths on this machine."""
+    """Return the files that put a program's shared libraries and its loader into an image.
+
+    Each file has the same path in the image as on this machine. The program itself is not included.
+    """
     output = run(["ldd", str(program)], what=f"list the libraries of {program}").stdout
     paths = re.findall(r"(?:=> )?(/\S+) \(0x", output)
     with program.open("rb") as file:

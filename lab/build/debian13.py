@@ -1,4 +1,4 @@
-"""Programs of Debian 13 with their own libraries, where those of Debian 12 are too old."""
+"""Provide programs of Debian 13 with their own libraries, where the versions in Debian 12 are too old."""
 
 from __future__ import annotations
 
@@ -18,29 +18,39 @@ _RELEASE = "trixie"
 
 @dataclass(frozen=True)
 class Program:
-    """``path``: in its package. ``packages``: that one, and those of its libraries besides the C library."""
+    """Describe a program of Debian 13, and unpack it into the cache with its libraries and its loader."""
 
-    path: str
-    packages: Sequence[str]
+    path: str  # the path of the program in its package
+    packages: Sequence[str]  # that package, and the packages of its libraries besides the C library
 
     @property
     def name(self) -> str:
+        """Return the file name of the program, such as ``pgbouncer``."""
         return Path(self.path).name
 
     @property
     def folder(self) -> Path:
+        """Return the folder in the cache into which ``install`` puts the program and its libraries."""
         return build_path("packages", self.name, self._key())
 
     def install(self, log: Log) -> None:
+        """Download the packages of Debian 13 and copy the program and its libraries into the cache, if necessary."""
         build_once("packages", self.name, self._key(), self._install, log)
 
     def make_command(self, folder: Path | None = None) -> list[str]:
-        """By default for this machine. The loader has the name of the program, so that its process has that too."""
+        """Return the command that runs the program from this folder with its own loader and libraries.
+
+        The default is the folder in this machine's cache. The loader's file has the name of the program, so that the
+        process has that name too.
+        """
         folder = folder or self.folder
         return [str(folder / self.name), "--library-path", str(folder), str(folder / "program")]
 
     def list_files(self, path: str) -> Files:
-        """For an image with a shell, in which it is to have this path."""
+        """Return the files that put the program and its libraries into an image, as a command at this path.
+
+        The image needs a shell, because ``path`` is a symbolic link to a script.
+        """
         files: Files = {f"opt/{self.name}/{each.name}": each for each in self.folder.iterdir()}
         return files | {path: f"/opt/{self.name}/start"}
 
@@ -65,7 +75,10 @@ class Program:
 
 
 def _download(folder: Path, packages: Sequence[str]) -> list[Path]:
-    """From the mirror of this machine. apt checks the signatures, and keeps its state in this folder."""
+    """Download packages of Debian 13 from this machine's mirror into the folder, and return their files.
+
+    apt checks the signatures, and keeps its state for Debian 13 in the same folder.
+    """
     run(["apt-get", "update"], what="read the lists of Debian packages", check=False)
     address = run(["apt-get", "download", "--print-uris", "hello"], what="find the mirror of Debian").stdout
     (folder / "lists" / "partial").mkdir(parents=True)

@@ -1,4 +1,4 @@
-"""``lab build``: installs and compiles programs, then creates CRDs, charts and images, and unpacks the images."""
+"""Install and compile programs, create CRDs, charts and images, and unpack the images, for ``lab build``."""
 
 from __future__ import annotations
 
@@ -24,8 +24,12 @@ def build_everything(
     *,
     for_demo: bool = False,
 ) -> None:
-    """Build all that ``lab up`` needs for a network and these versions. Finished builds are in a cache. ``for_demo``:
-    only what ``make demo`` uses."""
+    """Build all that ``lab up`` needs for a lab with Pods, this network and these versions.
+
+    ``version`` is the minor version of Kubernetes. ``for_demo`` leaves out what ``make demo`` does not use. Builds that
+    are in the cache are not repeated. Missing Debian packages are installed on this machine. Raises LabError if a step
+    fails.
+    """
     _install_packages(log, network, version)
     with _installing_postgresql(log):
         programs.build_programs(network, log, for_demo=for_demo)
@@ -44,7 +48,11 @@ def build_everything(
 
 
 def build_without_pods(log: Log, version: str = KUBERNETES) -> None:
-    """Build what labs without Pods and members without Kubernetes need. They run no operator, so only etcd is large."""
+    """Build what labs without Pods need, and the members that tests run without Kubernetes.
+
+    Neither runs an operator, so etcd is the only large program to compile. ``version`` is the minor version of
+    Kubernetes. Raises LabError if a step fails.
+    """
     _install_packages(log, ROUTES, version)
     with _installing_postgresql(log):
         for name in ("etcd", "node"):
@@ -56,7 +64,10 @@ def build_without_pods(log: Log, version: str = KUBERNETES) -> None:
 
 @contextmanager
 def _installing_postgresql(log: Log) -> Iterator[None]:
-    """Install PostgreSQL while the block runs: that mostly waits for downloads, and a compiler needs the processors."""
+    """Install PostgreSQL and Patroni in a thread while the block runs, and wait for that at its end.
+
+    The installation mostly waits for downloads, so it leaves the processors to a compiler in the block.
+    """
     with ThreadPoolExecutor() as pool:
         installed = pool.submit(postgresql.install, log)
         yield

@@ -1,4 +1,4 @@
-"""The container images of the lab and their files."""
+"""Define the container images of the lab and their files."""
 
 from __future__ import annotations
 
@@ -72,11 +72,14 @@ _NOT_IN_DEMO = (
 
 
 def for_network(network: str) -> tuple[Image, ...]:
-    """All images for the nodes of a lab with this network, or those of the demo if nothing else was built."""
+    """Return the images that the nodes of a lab with this network get.
+
+    MetalLB and the older etcd are left out if only the programs of the demo have been compiled.
+    """
     more = () if has_only_demo() else _NOT_IN_DEMO
     return (*ALL, *more, *(cilium.IMAGES if network == CILIUM else ()))
 
 
 def archives(network: str = ROUTES) -> list[Path]:
-    """The archives of these images, created by ``lab build``."""
+    """Return the paths of the archives that ``lab build`` creates for the images of a lab with this network."""
     return [archive_path(image) for image in for_network(network)]

@@ -1,4 +1,4 @@
-"""KubeBlocks 0.9.0 with the etcd of its addon. Only a lab that asks for this version builds it."""
+"""Build KubeBlocks 0.9.0 and the etcd of its addon, for the labs that ask for this version."""
 
 from __future__ import annotations
 
@@ -24,7 +24,11 @@ def _list_programs(module: Module, folder: str, *names: str) -> Files:
 
 
 def _list_tools() -> Files:
-    """KubeBlocks copies a curl into each Pod, which etcd does not use."""
+    """Return the files of the tools image of KubeBlocks 0.9.0.
+
+    KubeBlocks copies curl from this image into each Pod. etcd does not use it, so it is only a symbolic link to
+    ``false``.
+    """
     lorry = _list_programs(KUBEBLOCKS_09, "bin/", "lorry")
     return {**busybox(), **list_kubectl_files(), **lorry, "bin/bash": BASH, "bin/curl": "false"}
 
@@ -40,7 +44,8 @@ IMAGES = (
     _make_operator_image("kubeblocks-dataprotection", "dataprotection"),
     Image(f"apecloud/kubeblocks-tools:{VERSION}", _list_tools, NOBODY, folders=("tmp", "config/lorry/components")),
     Image(f"apecloud/kubeblocks-datascript:{VERSION}", busybox, NOBODY),
-    # No value changes the registry of these two. The public image of this etcd is made from Debian, so it has Bash.
+    # No chart value changes the registry of the next two images. The public image of this etcd is made from Debian, so
+    # it has Bash.
     Image(
         "coreos/etcd:v3.5.6",
         lambda: {**busybox(), "bin/bash": BASH, **_list_programs(ETCD_356, "usr/local/bin/", *ETCD_356.programs)},
@@ -55,15 +60,21 @@ IMAGES = (
 
 
 def list_archives() -> list[Path]:
+    """Return the paths of the archives that ``build_all`` creates for the images of KubeBlocks 0.9.0."""
     return [archive_path(image) for image in IMAGES]
 
 
 def get_chart() -> Path:
-    """The operator's: that of the default version with another number, by which its templates know what differs."""
+    """Return the folder in which ``build_all`` creates the operator's Helm chart for KubeBlocks 0.9.0.
+
+    It is the chart of the default version with another version number, by which its templates know what differs.
+    """
     return build_path("charts", "kubeblocks09", _make_key())
 
 
 def build_all(log: Log) -> None:
+    """Build the programs, CRDs, Helm chart and images of KubeBlocks 0.9.0, unless the cache has them."""
+
     def make_chart(folder: Path) -> None:
         shutil.copytree(_CHARTS / "kubeblocks", folder, dirs_exist_ok=True)
         (folder / "Chart.yaml").write_text((folder / "Chart.yaml").read_text().replace(KUBEBLOCKS_VERSION, VERSION))

@@ -1,4 +1,4 @@
-"""The programs of each version of Kubernetes: installed, or compiled if conda-forge does not have them."""
+"""Provide the programs of each version of Kubernetes, from conda-forge or else by compiling them."""
 
 from __future__ import annotations
 
@@ -16,17 +16,20 @@ _VERSION_PACKAGE = "k8s.io/component-base/version"
 
 
 def versions() -> list[str]:
-    """The minor versions that the lab can use."""
+    """Return the minor versions of Kubernetes that the lab can run, such as ``1.30``, in sorted order."""
     return sorted({*packages.KUBERNETES_RELEASES, *_compiled()})
 
 
 def release(minor: str) -> str:
-    """The patch release of a minor version, such as 1.30.3 for 1.30."""
+    """Return the patch release that the lab uses for a minor version of Kubernetes, such as 1.30.3 for 1.30."""
     return packages.KUBERNETES_RELEASES.get(minor) or _compiled()[minor][0]
 
 
 def prepare(minor: str, log: Log) -> None:
-    """Install or compile the programs of this version, unless they are there."""
+    """Install or compile the programs of this minor version of Kubernetes, unless the cache has them.
+
+    Raises LabError if the lab does not have this version, or if the build fails.
+    """
     if minor in packages.KUBERNETES_RELEASES:
         packages.kubernetes(minor).install(log)
     else:
@@ -34,7 +37,10 @@ def prepare(minor: str, log: Log) -> None:
 
 
 def program(minor: str, name: str) -> Path:
-    """The path of a program, such as ``kubelet``. Raises LabError if it is not there yet."""
+    """Return the path of a program of this minor version of Kubernetes, such as ``kubelet``.
+
+    Raises LabError if the program has not been installed or compiled yet.
+    """
     is_package = minor in packages.KUBERNETES_RELEASES
     folder = packages.kubernetes(minor).programs if is_package else programs.programs_folder(_module(minor))
     if not (folder / name).exists():
@@ -44,7 +50,7 @@ def program(minor: str, name: str) -> Path:
 
 @cache
 def _compiled() -> dict[str, tuple[str, str]]:
-    """Minor version → release, and the name of its ``go.mod`` without suffix."""
+    """Return, for each minor version that is compiled, its release and its ``go.mod`` file's name without suffix."""
     releases = {}
     for path in (MODULES / "kubernetes").glob("*.mod"):
         match = re.search(r"^(?:require |\t)k8s\.io/kubernetes v((\d+\.\d+)\.\d+)$", path.read_text(), re.M)

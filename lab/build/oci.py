@@ -1,4 +1,4 @@
-"""Writes container images as OCI archives, with the standard library only."""
+"""Write container images as OCI archives, with Python's standard library only."""
 
 from __future__ import annotations
 
@@ -21,9 +21,10 @@ _WRITABLE = ("tmp", "var/run/cilium")
 
 @dataclass(frozen=True)
 class Image:
-    """An image. ``files``: path in the image → file on this machine, or a ``str`` as the target of a symbolic link."""
+    """Describe a container image that the lab builds from files of this machine."""
 
-    name: str
+    name: str  # with the tag and without the registry, such as lab/busybox:1
+    # Returns, for each path in the image, a file on this machine or a str as the target of a symbolic link.
     files: Callable[[], dict[str, Path | str]]
     user: str = ""
     entrypoint: tuple[str, ...] = ()
@@ -32,15 +33,17 @@ class Image:
 
     @property
     def reference(self) -> str:
+        """Return the full name by which a Pod refers to the image, such as ``lab.invalid/lab/busybox:1``."""
         return f"{self.registry}/{self.name}"
 
     @property
     def file_name(self) -> str:
+        """Return the name of the image in a form that fits a file name, such as ``lab-busybox-1``."""
         return self.name.replace("/", "-").replace(":", "-")
 
 
 def build_image(image: Image, log: Log) -> Path:
-    """Build the image unless it is in the cache; returns its archive."""
+    """Build the image unless the cache has it, and return the path of its OCI archive."""
 
     def make(folder: Path) -> None:
         _write(folder / "image.tar", image, image.files())
@@ -49,7 +52,7 @@ def build_image(image: Image, log: Log) -> Path:
 
 
 def archive_path(image: Image) -> Path:
-    """The image's archive, created by ``lab build``."""
+    """Return the path in the cache at which ``build_image`` creates the OCI archive of this image."""
     return build_path("images", image.file_name, _key(image)) / "image.tar"
 
 
@@ -58,9 +61,10 @@ def _key(image: Image) -> str:
 
 
 def _fingerprints(files: dict[str, Path | str]) -> list[str]:
-    """Names, sizes and times of the files: reading hundreds of megabytes for the key would take too long.
+    """Return the names, sizes and modification times of an image's files, for its key in the cache.
 
-    Times in seconds, because a copy on another file system may have no fractions.
+    Reading hundreds of megabytes for the key would take too long. The times are whole seconds, because a copy of a file
+    on another file system may have no fractions.
     """
     parts = []
     for name, source in sorted(files.items()):
@@ -100,7 +104,7 @@ def _add(
 
 
 def _write_archive(target: Path, image: Image, layer: Path) -> None:
-    """Write an OCI layout with one layer; the index contains the name of the image."""
+    """Write a tar file in the OCI layout, with this one layer and with the name of the image in its index."""
     with layer.open("rb") as content:
         layer_digest = hashlib.file_digest(content, "sha256").hexdigest()
     process: dict[str, object] = {"Env": ["PATH=/usr/local/bin:/usr/bin:/bin"]}

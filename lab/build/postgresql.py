@@ -1,6 +1,6 @@
-"""Stand-ins for Zalando's image Spilo and for the images of HAProxy, rclone and the exporter, made from packages.
+"""Make stand-ins for Zalando's image Spilo and the images of HAProxy, rclone and the exporter from packages.
 
-They have the paths, users and commands of the public ones, as far as the collection uses them.
+The stand-ins have the paths, users and commands of the public images, as far as the collection uses them.
 """
 
 from __future__ import annotations
@@ -36,6 +36,10 @@ _KEY = content_key([*_REQUIREMENTS, *_TEXTS.values(), PYTHON.resolve().name, str
 
 
 def install(log: Log) -> None:
+    """Install PostgreSQL 14 and 18, Patroni and PgBouncer into the cache, unless it has them.
+
+    Also installs the Debian packages that they need on this machine. Raises LabError if a step fails.
+    """
     install_packages(POSTGRESQL)
     PGBOUNCER.install(log)
     for server in SERVERS:
@@ -53,12 +57,15 @@ def _install_patroni(folder: Path) -> None:
 
 
 def _compile(folder: Path) -> None:
-    """As a package manager does, also for Python's own library. Otherwise each start takes five times as long."""
+    """Compile the Python files in the folder and Python's standard library to bytecode, as packages do.
+
+    Without the bytecode, each start takes five times as long.
+    """
     for name, source in python().items():
         if name.endswith(".py") and isinstance(source, Path):
             (folder / name).parent.mkdir(parents=True, exist_ok=True)
             shutil.copyfile(source, folder / name)
-    # Files in an image have no times.
+    # Files in an image have no modification times, so the bytecode must be checked by a hash.
     options = ["-q", "--invalidation-mode=checked-hash", "-s", str(folder), "-p", "/"]
     run([str(PYTHON), "-m", "compileall", *options, str(folder)], what="compile the library of Python")
 
@@ -95,11 +102,11 @@ def _haproxy() -> Files:
 
 
 IMAGES = (Image("zalando/spilo-18:4.1-p2", _spilo), Image("library/haproxy:3.2.21-alpine", _haproxy))
-# For tests of an update, which build it themselves.
+# Only the tests of an update need this image, and they build it themselves.
 OLDER_IMAGE = Image("zalando/spilo-18:4.1-p1", lambda: _spilo((OLDER_SERVER,)))
-# The same for tests of backups.
+# The tests of backups build this image themselves.
 RCLONE_IMAGE = Image("rclone/rclone:1.73.3", lambda: busybox() | {"usr/local/bin/rclone": RCLONE.programs / "rclone"})
-# The same for tests of metrics.
+# The tests of metrics build this image themselves.
 EXPORTER_IMAGE = Image(
     "prometheuscommunity/postgres-exporter:v0.17.1",
     lambda: busybox() | EXPORTER.list_files("bin/postgres_exporter"),

@@ -1,4 +1,4 @@
-"""The Go programs of the lab: their modules, versions, build options and paths."""
+"""Compile the Go programs of the lab, and define their modules, versions, build options and paths."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from lab.system import run
 
 MODULES = Path(__file__).parent.parent / "go"
 ETCD_VERSION = "3.6.5"
-OLDER_ETCD_VERSION = "3.5.15"  # from the previous minor version, which the public addon also offers
+OLDER_ETCD_VERSION = "3.5.15"  # of the previous minor version, which the public addon also offers
 METALLB_VERSION = "0.16.2"
 CILIUM_VERSION = "1.20.5"
 
@@ -30,30 +30,25 @@ _ETCD = {
 
 @dataclass(frozen=True)
 class Module:
-    """Programs that are compiled together, with the versions in one ``go.mod`` below ``lab/go``.
-
-    ``programs``: program → package. ``seconds``: usual build time on two idle cores. ``folder``: the folder of the
-    ``go.mod``, if it has another name. ``versions``: the name of the ``go.mod`` without its suffix. ``variables``: Go
-    variables that the linker sets. ``network``: the module is built only for labs with this network. ``in_demo``:
-    ``make demo`` uses it.
-    """
+    """Describe Go programs that are compiled together, with the versions in one ``go.mod`` below ``lab/go``."""
 
     name: str
-    programs: dict[str, str]
-    seconds: int = field(repr=False)
-    folder: str = ""
-    versions: str = "go"
-    variables: dict[str, str] = field(default_factory=dict)
+    programs: dict[str, str]  # name of a program → its Go package
+    seconds: int = field(repr=False)  # the usual time of the build on two idle cores
+    folder: str = ""  # the folder of the go.mod, if that differs from ``name``
+    versions: str = "go"  # the file name of the go.mod without its suffix
+    variables: dict[str, str] = field(default_factory=dict)  # Go variables that the linker sets
     tags: tuple[str, ...] = ()
-    network: str = field(default="", repr=False)
-    in_demo: bool = field(default=True, repr=False)
+    network: str = field(default="", repr=False)  # if set, the module is only built for labs with this network
+    in_demo: bool = field(default=True, repr=False)  # whether ``make demo`` uses the module
 
     @property
     def path(self) -> Path:
+        """Return the folder below ``lab/go`` that has the ``go.mod`` of this module."""
         return MODULES / (self.folder or self.name)
 
 
-# With KubeBlocks' libraries, because Go compiles each version of a library again.
+# The provisioner of volumes is built with KubeBlocks' libraries, because Go compiles each version of a library again.
 _KUBEBLOCKS = {
     **{name: f"github.com/apecloud/kubeblocks/cmd/{name}" for name in ("manager", "dataprotection", "kbagent")},
     "local-path-provisioner": "github.com/rancher/local-path-provisioner",
@@ -82,7 +77,7 @@ _MODULES = (
         "cilium",
         _CILIUM,
         390,
-        # Version, commit and date: with fewer fields the programs report no version.
+        # The value needs a version, a commit and a date. With fewer fields, the programs report no version.
         variables={
             "github.com/cilium/cilium/pkg/version.ciliumVersion": f"{CILIUM_VERSION} lab 1970-01-01T00:00:00+00:00"
         },
@@ -90,7 +85,7 @@ _MODULES = (
         network=CILIUM,
     ),
 )
-# An S3 store that keeps objects in a folder. Only tests of backups need it, so that no lab builds it.
+# An S3 store that keeps objects in a folder. Only the tests of backups need it, so no lab builds it.
 S3 = Module("s3", {"versitygw": "github.com/versity/versitygw/cmd/versitygw"}, 60)
 # Only for labs with KubeBlocks 0.9.0.
 _PROGRAMS_09 = {name: f"github.com/apecloud/kubeblocks/cmd/{name}" for name in ("manager", "dataprotection", "lorry")}
@@ -100,7 +95,10 @@ ALL = {module.name: module for module in _MODULES}
 
 
 def program(module: str, name: str | None = None) -> Path:
-    """Path of a compiled program. Raises LabError if it is not built yet."""
+    """Return the path of a compiled program of the named module, or raise LabError if it is not built yet.
+
+    ``module`` is a key of ``ALL``. By default, the program has the name of its module.
+    """
     path = programs_folder(ALL[module]) / (name or module)
     if not path.exists():
         raise LabError(f"{path.name} is not built yet: run lab build")
@@ -108,18 +106,19 @@ def program(module: str, name: str | None = None) -> Path:
 
 
 def programs_folder(module: Module) -> Path:
+    """Return the folder in the cache into which ``build`` compiles the programs of this module."""
     return build_path("programs", module.name, _key(module))
 
 
 def has_only_demo() -> bool:
-    """Whether programs are missing that ``make demo`` does not build."""
+    """Return whether the cache lacks a Go module that a full build compiles and ``make demo`` does not."""
     return not all(programs_folder(module).exists() for module in ALL.values() if not module.in_demo)
 
 
 def build_programs(network: str, log: Log, *, for_demo: bool = False) -> None:
-    """Compile what a lab with this network needs and the cache does not have.
+    """Compile the Go programs that a lab with this network needs and the cache does not have.
 
-    ``for_demo``: leave out what ``make demo`` does not use.
+    ``for_demo`` leaves out what ``make demo`` does not use. Raises LabError if a download or the compiler fails.
     """
     needed = [module for module in _MODULES if module.network in ("", network) and (module.in_demo or not for_demo)]
     missing = [module for module in needed if not programs_folder(module).exists()]
@@ -135,7 +134,10 @@ def build_programs(network: str, log: Log, *, for_demo: bool = False) -> None:
 
 
 def build(module: Module, log: Log) -> Path:
-    """Compile all programs of a module unless they are in the cache."""
+    """Compile all programs of a Go module unless the cache has them, and return their folder.
+
+    Raises LabError if a download or the compiler fails.
+    """
 
     def make(folder: Path) -> None:
         _compile(folder, module, log)
@@ -165,7 +167,7 @@ def _compile(folder: Path, module: Module, log: Log) -> None:
 
 
 def _list_packages(module: Module, log: Log) -> list[str]:
-    """All packages that are compiled for a module. Go downloads their sources for this."""
+    """Return the names of all Go packages that are compiled for a module, which makes Go download their sources."""
     command = [go(), "list", "-deps", *_options(module), *sorted(set(module.programs.values()))]
     what = f"download the Go modules of {module.name} (is the Go module proxy reachable?)"
     with reporting(log, f"downloading the sources of {module.name}", 20):
@@ -177,7 +179,10 @@ def _options(module: Module) -> list[str]:
 
 
 def _name_programs(folder: Path, module: Module) -> None:
-    """Go names a program after its package. One package can contain several programs, which have their own names."""
+    """Give the compiled files the names of the module's programs, because Go names each file after its package.
+
+    A package that contains several programs gets one hard link for each of them.
+    """
     for package in sorted(set(module.programs.values())):
         parts = [part for part in package.split("/") if not re.fullmatch(r"v\d+", part)]
         compiled = folder / (module.path.name if package == "." else parts[-1])
@@ -188,14 +193,20 @@ def _name_programs(folder: Path, module: Module) -> None:
 
 
 def find_sources(module: Module, name: str) -> Path:
-    """Return the folder with the sources of a Go module that this module requires. Download them if necessary."""
+    """Return the folder with the sources of the Go module ``name``, in the version that ``module`` requires.
+
+    The sources are downloaded if necessary.
+    """
     command = [go(), "mod", "download", "-json", f"-modfile={module.versions}.mod", name]
     answer = run(command, what=f"download the sources of {name}", cwd=module.path, env=_environment())
     return Path(json.loads(answer.stdout)["Dir"])
 
 
 def go() -> str:
-    """The Go compiler. It is a package in the lab's virtual environment."""
+    """Return the path of the Go compiler, which is a package in this virtual environment.
+
+    Raises LabError if it is not installed.
+    """
     path = Path(sys.executable).with_name("go")
     if not path.exists():
         raise LabError(f"there is no Go compiler in {path.parent}: run make setup")
@@ -227,7 +238,10 @@ def _go_version() -> str:
 
 
 def sources_key(module: Module) -> str:
-    """Key of a module's own files and the compiler version; go.sum covers all imported modules."""
+    """Return a hash of a module's own Go files, its ``go.mod`` and ``go.sum``, and the compiler's version.
+
+    The ``go.sum`` covers all imported modules.
+    """
     return _sources_key(module.path, module.versions)
 
 

@@ -1,4 +1,4 @@
-"""A cache of finished builds. The name of each build contains a hash of its sources."""
+"""Keep finished builds in a cache, in which the name of each build contains a hash of its sources."""
 
 from __future__ import annotations
 
@@ -14,12 +14,15 @@ from pathlib import Path
 from lab.settings import cache_root
 
 Log = Callable[[str], None]
-_REPORT_INTERVAL = 9.0  # two blocks can follow each other, and 20 s without a line are long
+_REPORT_INTERVAL = 9.0  # seconds. Two blocks in a row can double the pause, and 20 s without output are too long
 
 
 @contextmanager
 def reporting(log: Log, what: str, usual_seconds: int, progress: Callable[[], str] = str) -> Iterator[None]:
-    """While the block runs, log regularly what it does, how far it is, and how long it usually takes."""
+    """Log every few seconds while the block runs what it does, how far it is, and how long it usually takes.
+
+    ``progress`` returns a text that stands before the seconds, such as ``"10 of 80 packages, "``.
+    """
     ended, started = threading.Event(), time.monotonic()
 
     def report() -> None:
@@ -37,7 +40,7 @@ def reporting(log: Log, what: str, usual_seconds: int, progress: Callable[[], st
 
 
 def content_key(parts: Iterable[str | bytes | Path]) -> str:
-    """A hash of texts, bytes and the contents of files, as 16 hexadecimal digits."""
+    """Return a hash of texts, bytes and the contents of files, as 16 hexadecimal digits."""
     digest = hashlib.sha256()
     for part in parts:
         data = part.read_bytes() if isinstance(part, Path) else part.encode() if isinstance(part, str) else part
@@ -47,11 +50,16 @@ def content_key(parts: Iterable[str | bytes | Path]) -> str:
 
 
 def build_path(kind: str, name: str, key: str) -> Path:
+    """Return the folder ``kind/name-key`` of a build in the cache, whether or not the build exists."""
     return cache_root() / kind / f"{name}-{key}"
 
 
 def build_once(kind: str, name: str, key: str, make: Callable[[Path], None], log: Log) -> Path:
-    """The folder ``kind/name-key``. ``make(folder)`` builds it if it does not exist, from scratch if interrupted."""
+    """Return the folder ``kind/name-key`` in the cache, and let ``make`` build it first if it does not exist.
+
+    ``make`` fills an empty temporary folder, which is renamed afterwards, so an interrupted build starts from scratch.
+    Other processes wait for a build of the same name. After a build, only the three latest builds of the name are kept.
+    """
     target = build_path(kind, name, key)
     if target.is_dir():
         return target
@@ -78,7 +86,7 @@ def build_once(kind: str, name: str, key: str, make: Callable[[Path], None], log
 
 
 def _remove_old_builds(target: Path, name: str, keep: int = 3) -> None:
-    """Keep only the latest builds of a name, so that the cache does not grow without limit."""
+    """Delete all but the latest builds of a name, so that the cache does not grow without limit."""
     builds = [path for path in target.parent.glob(f"{name}-*") if len(path.name) == len(target.name)]
     builds.sort(key=lambda path: path.stat().st_mtime, reverse=True)
     for old in builds[keep:]:

@@ -1,4 +1,4 @@
-"""Images that are already unpacked in a containerd data folder. Each new node starts with a copy of it."""
+"""Unpack the lab's images once into a data folder of containerd, which is copied to each new node."""
 
 from __future__ import annotations
 
@@ -26,13 +26,19 @@ def _get_name(network: str) -> str:
 
 
 def unpack(network: str, log: Log) -> Path:
+    """Unpack the images of a lab with this network unless the cache has them, and return their folder.
+
+    The images must have been built.
+    """
     return build_once("unpacked", _get_name(network), _key(network), partial(_unpack, network), log)
 
 
 def copy_images(network: str, data: Path) -> None:
-    """Copy the unpacked images to a new node. Does nothing if it has containerd data, or if there is no build yet.
+    """Copy the unpacked images from the cache into the data folder of a new node.
 
-    Image files are hard links, as containerd never changes them. Folders and databases are real copies.
+    Does nothing if the node has data of containerd already, or if the images have not been unpacked yet. On the same
+    file system, the files of the images are hard links, because containerd never changes them. Folders and containerd's
+    database files are really copied.
     """
     source, target = build_path("unpacked", _get_name(network), _key(network)), data / STORE
     if target.exists() or not source.is_dir():
@@ -66,7 +72,7 @@ def _unpack(network: str, folder: Path) -> None:
 
 
 def image_command(socket: Path) -> list[str]:
-    """The start of a ``ctr images`` command for the images that the kubelet sees."""
+    """Return the first words of a ``ctr images`` command for the images that the kubelet sees at this socket."""
     return ["ctr", "--address", str(socket), "--namespace", "k8s.io", "images"]
 
 

@@ -1,1 +1,1 @@
-"""The clusters of the lab. Each has one node: a network namespace, cgroups and processes."""
+"""Run the clusters of the lab, each as one node that consists of a network namespace, cgroups and processes."""

@@ -1,4 +1,4 @@
-"""A small client for API servers: client certificate, short timeout, no cache."""
+"""Send requests to the lab's API servers, with a client certificate, a short timeout and no cache."""
 
 from __future__ import annotations
 
@@ -12,7 +12,11 @@ from lab.settings import LabError, Node
 
 
 class Api:
-    """The API server of one node, with the permissions of one identity in ``pki.IDENTITIES``."""
+    """Send requests to the API server of one node, as one of the identities in ``pki.IDENTITIES``.
+
+    ``timeout`` is in seconds. ``get``, ``apply`` and ``delete`` do not retry, and raise LabError if the API server does
+    not answer or refuses the request.
+    """
 
     def __init__(self, node: Node, identity: str = "lab", timeout: float = 5.0) -> None:
         pki = node.folder / "pki"
@@ -29,7 +33,7 @@ class Api:
         )
 
     def find_problem(self) -> str:
-        """Why the API server is not ready: the names of the checks that fail. Empty if it is ready."""
+        """Return why the API server is not ready, with the names of the checks that fail, or "" if it is ready."""
         try:
             response = self._pool.request("GET", "/readyz?verbose")
         except urllib3.exceptions.HTTPError:
@@ -40,18 +44,20 @@ class Api:
         return f"the API server is not ready ({', '.join(failed) or f'HTTP {response.status}'})"
 
     def ready(self) -> bool:
+        """Return whether the API server answers and reports that it is ready."""
         return not self.find_problem()
 
     def get(self, path: str) -> Any:
-        """The object at this path, or None if it does not exist."""
+        """Return the Kubernetes object or list at this URL path, or None if it does not exist."""
         return self._send("GET", path)
 
     def apply(self, path: str, body: dict[str, Any]) -> Any:
-        """Server-side apply to the object at this path."""
+        """Create or update the object at this URL path with a forced server-side apply, and return the object."""
         query = "?fieldManager=lab&force=true"
         return self._send("PATCH", path + query, body, "application/apply-patch+yaml")
 
     def delete(self, path: str) -> Any:
+        """Delete the object at this URL path, and return the API server's answer, or None if it does not exist."""
         return self._send("DELETE", path)
 
     def _send(self, verb: str, path: str, body: Any = None, content_type: str = "application/json") -> Any:

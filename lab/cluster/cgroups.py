@@ -1,4 +1,7 @@
-"""cgroups: list, freeze and kill all processes of a node."""
+"""List, freeze and kill all processes of a node by means of cgroups of version 1 or 2.
+
+The name of a cgroup is its path below the root of a hierarchy, such as ``kubeblocks-lab/lab/k8s-1``.
+"""
 
 from __future__ import annotations
 
@@ -12,15 +15,18 @@ from pathlib import Path
 from lab.settings import LabError
 from lab.system import cgroup_hierarchies, uses_cgroup2
 
-# Part of the processor time that all labs together get, compared to all other processes. With equal parts, one busy
-# playbook would get as much as all labs, and slow down their etcd.
+# The processor weight of all labs together, as a multiple of the default that other processes have. With equal weights,
+# one busy playbook would get as much processor time as all labs, and slow down their etcd.
 _WEIGHT = 8
 # The controllers that the kubelet uses.
 _CONTROLLERS = ("cpuset", "cpu", "memory", "hugetlb", "pids")
 
 
 def create(name: str) -> None:
-    """Create the cgroup in all hierarchies."""
+    """Create the cgroup and its parents in all hierarchies, and give the topmost parent more processor time.
+
+    Raises LabError if the controllers of version 2 cannot be enabled, as is usual in a container.
+    """
     for hierarchy in cgroup_hierarchies().values():
         folder = hierarchy
         for part in Path(name).parts:
@@ -37,7 +43,7 @@ def create(name: str) -> None:
 
 
 def _enable_controllers(folder: Path) -> None:
-    """Version 2: make the controllers available in the children of a cgroup."""
+    """Make the kubelet's controllers available in the children of a cgroup of version 2."""
     available = (folder / "cgroup.controllers").read_text().split()
     enabled = (folder / "cgroup.subtree_control").read_text().split()
     missing = [f"+{name}" for name in _CONTROLLERS if name in available and name not in enabled]
@@ -53,7 +59,7 @@ def _enable_controllers(folder: Path) -> None:
 
 
 def _copy_processors(parent: Path, folder: Path) -> None:
-    """Version 1: a new cgroup has no processors and no memory nodes. Give it those of its parent."""
+    """Give a new cgroup of version 1 the processors and memory nodes of its parent, because it starts with none."""
     for attribute in ("cpuset.cpus", "cpuset.mems"):
         setting = folder / attribute
         if setting.exists() and not setting.read_text().strip():
@@ -61,11 +67,12 @@ def _copy_processors(parent: Path, folder: Path) -> None:
 
 
 def folders(name: str) -> list[Path]:
+    """Return the folder of the cgroup in each hierarchy that has it."""
     return [hierarchy / name for hierarchy in cgroup_hierarchies().values() if (hierarchy / name).is_dir()]
 
 
 def processes(name: str) -> set[int]:
-    """All processes of the cgroup and its children, in all hierarchies."""
+    """Return the IDs of all processes in the cgroup and its children, in all hierarchies."""
     return {pid for folder in folders(name) for pid in _processes_below(folder)}
 
 
@@ -76,26 +83,37 @@ def _processes_below(folder: Path) -> Iterator[int]:
 
 
 def _tree(folder: Path) -> list[Path]:
-    """The folder and all folders below it, parents first. cgroups that disappear in the meantime are left out."""
+    """Return the folder and all folders below it, parents first.
+
+    A cgroup that disappears in the meantime is left out.
+    """
     return [Path(path) for path, _, _ in os.walk(folder)]
 
 
 def freeze(name: str) -> None:
+    """Suspend all processes of the cgroup, and wait until the kernel reports it as frozen.
+
+    Does nothing if the cgroup does not exist. Raises LabError after 60 seconds.
+    """
     _set_frozen(name, frozen=True)
 
 
 def thaw(name: str) -> None:
+    """Let the processes of a frozen cgroup continue, and wait until the kernel confirms that.
+
+    Does nothing if the cgroup does not exist. Raises LabError after 60 seconds.
+    """
     _set_frozen(name, frozen=False)
 
 
 def is_frozen(name: str) -> bool:
-    """Whether the cgroup is frozen, or freezes."""
+    """Return whether the cgroup exists and is frozen or being frozen."""
     state = _freezer(name)
     return state.exists() and state.read_text().strip() not in ("0", "THAWED")
 
 
 def _freezer(name: str) -> Path:
-    """The file that freezes the cgroup."""
+    """Return the path of the control file that freezes and thaws the cgroup."""
     if uses_cgroup2():
         return cgroup_hierarchies()["unified"] / name / "cgroup.freeze"
     return cgroup_hierarchies()["freezer"] / name / "freezer.state"
@@ -122,7 +140,10 @@ def _set_frozen(name: str, *, frozen: bool, timeout: float = 60.0) -> None:
 
 
 def kill(name: str, timeout: float = 120.0) -> None:
-    """Kill all processes of the cgroup and remove it. Does nothing if it does not exist."""
+    """Kill all processes of the cgroup and its children, and remove the cgroup.
+
+    Does nothing if the cgroup does not exist. Raises LabError if processes still run after ``timeout`` seconds.
+    """
     if not folders(name):
         return
     thaw(name)
@@ -138,7 +159,7 @@ def kill(name: str, timeout: float = 120.0) -> None:
 
 
 def remove(name: str) -> None:
-    """Remove the cgroup, which has no processes, with its children, and then its parents if they are empty."""
+    """Remove a cgroup without processes, with its children, and then its two nearest parents if they are empty."""
     for folder in folders(name):
         for path in reversed(_tree(folder)):
             _remove_one(path)

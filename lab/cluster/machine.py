@@ -29,15 +29,19 @@ _HOST_FOLDERS = ("/var/lib/kubelet", "/var/log/pods", "/var/log/containers", "/r
 
 
 def supervisor(node: Node) -> Supervisor:
+    """Return the object that controls the supervisord of this node, whether or not that runs."""
     return Supervisor(node.folder, node.namespace, node.cgroup)
 
 
 def start(node: Node) -> bool:
-    """Start the node unless it runs; returns whether it was started."""
+    """Write the node's certificates and configuration and start its processes, unless the node runs already.
+
+    Returns whether the node was started. Does not wait until the node is ready: ``prepare`` does that.
+    """
     supervisord = supervisor(node)
     if supervisord.alive():
         return False
-    cgroups.kill(node.cgroup)  # processes of a supervisor that was killed
+    cgroups.kill(node.cgroup)  # a supervisord that was killed leaves its processes behind
     supervisord.socket.unlink(missing_ok=True)
     containerd_socket(node).unlink(missing_ok=True)
     pki.create(node)
@@ -55,7 +59,10 @@ def start(node: Node) -> bool:
 
 
 def _cilium_mounts(node: Node) -> list[str]:
-    """Commands for separate mounts that Cilium's agent needs: its run folder, a BPF file system and cgroup2."""
+    """Prepare the node's folders for Cilium, and return the shell commands for the mounts that its agent needs.
+
+    Each node needs its own run folder, BPF file system and cgroup2 mount. Returns no commands in a lab without Cilium.
+    """
     if node.network != CILIUM:
         return []
     for folder in (node.cni_programs, node.cni_configuration):
@@ -74,7 +81,7 @@ def _cilium_mounts(node: Node) -> list[str]:
 
 
 def _mounts(node: Node) -> dict[Path, Path]:
-    """Path on the host → file or folder that the node has there instead."""
+    """Return the node's bind mounts: for each path of the host, the file or folder that the node sees instead."""
     mounts: dict[Path, Path] = {}
     for path in _HOST_FOLDERS:
         Path(path).mkdir(parents=True, exist_ok=True)
@@ -95,18 +102,21 @@ def _mounts(node: Node) -> dict[Path, Path]:
 
 
 def _identity(node: Node, kind: str) -> uuid.UUID:
-    """A machine or boot ID, derived from the node's CA certificate so that it stays the same."""
+    """Return a machine ID or boot ID, which is derived from the node's CA certificate so that it never changes."""
     seed = (node.folder / "pki" / "ca.crt").read_bytes()
     return uuid.UUID(bytes=hashlib.sha256(seed + kind.encode()).digest()[:16], version=4)
 
 
 def stop(node: Node) -> None:
-    """Kill all processes of the node. Its mounts and the network namespaces of its Pods disappear with them."""
+    """Kill all processes of the node, and keep its data.
+
+    The node's mounts and the network namespaces of its Pods disappear with the processes.
+    """
     cgroups.kill(node.cgroup)
 
 
 def create_defaults(node: Node, api: Api) -> None:
-    """Create what Pods need in a new cluster: StorageClass, scripts of the provisioner, CRDs of snapshots."""
+    """Create the default StorageClass, the provisioner's scripts and the CRDs of volume snapshots in a cluster."""
     storage = {
         "apiVersion": "storage.k8s.io/v1",
         "kind": "StorageClass",
@@ -134,7 +144,10 @@ def create_defaults(node: Node, api: Api) -> None:
 
 
 def node_is_ready(node: Node, api: Api) -> bool:
-    """Whether the API server and, in profile ``pods``, the node is ready. With Cilium the node only has to exist."""
+    """Return whether the API server is ready and, in the profile ``pods``, the Node object is ``Ready``.
+
+    With Cilium, the Node only has to exist.
+    """
     return not (api.find_problem() or _find_node_problem(node, api))
 
 
@@ -155,7 +168,7 @@ def _find_node_problem(node: Node, api: Api) -> str:
 
 
 def _find_process_problem(node: Node) -> str:
-    """The processes that start automatically and do not run."""
+    """Return a sentence that names the processes of the node that should run and do not, or "" if all run."""
     states = supervisor(node).states() or {}
     running = {name for name, record in states.items() if record["statename"] == "RUNNING"}
     missing = [process.name for process in processes(node) if process.autostart and process.name not in running]
@@ -163,11 +176,15 @@ def _find_process_problem(node: Node) -> str:
 
 
 def wait_for_api(node: Node, log: Log) -> None:
+    """Wait until the node's API server is ready, or raise LabError if its problem stays the same for 5 minutes."""
     _wait(node, Api(node).find_problem, log)
 
 
 def prepare(node: Node, log: Log) -> None:
-    """Wait until a started node is ready, and create its default objects."""
+    """Wait until a started node is ready and all its processes run, and create the cluster's default objects.
+
+    Raises LabError if a problem stays the same for 5 minutes.
+    """
     api = Api(node)
     wait_for_api(node, log)
     if node.profile == "pods":
@@ -177,7 +194,7 @@ def prepare(node: Node, log: Log) -> None:
 
 
 def _wait(node: Node, find_problem: Callable[[], str], log: Log) -> None:
-    """Wait until there is no problem. Raises LabError if the problem stays the same for too long."""
+    """Wait until ``find_problem`` returns "", or raise LabError if the problem stays the same for too long."""
     previous = ""
     since = reported = time.monotonic()
     while problem := find_problem():
@@ -193,9 +210,10 @@ def _wait(node: Node, find_problem: Callable[[], str], log: Log) -> None:
 
 
 def import_images(node: Node, *more: Path) -> None:
-    """Import images that were built after the node was created, and ``more`` archives.
+    """Import into the node's containerd those of the lab's images and of the archives ``more`` that it lacks.
 
-    They are unpacked when a container first uses them, because no node runs all of them.
+    The node lacks the images that were built after it was created. An imported image is only unpacked when a container
+    first uses it, because no node runs all images. Does nothing in a profile without Pods.
     """
     if node.profile != "pods":
         return

@@ -1,4 +1,4 @@
-"""Keys and certificates of one cluster: its CA, the API server and the clients."""
+"""Create the keys and certificates of one cluster: those of its CA, its API server and its clients."""
 
 from __future__ import annotations
 
@@ -31,7 +31,10 @@ IDENTITIES = {
 
 
 def create(node: Node) -> None:
-    """Write the folder ``pki/`` with a kubeconfig for each identity. Does nothing if it is complete."""
+    """Write the node's folder ``pki/`` with a new CA, all certificates and a kubeconfig for each identity.
+
+    Does nothing if that folder is complete already.
+    """
     folder = node.folder / "pki"
     if (folder / "complete").exists():
         return
@@ -52,7 +55,10 @@ def create(node: Node) -> None:
 
 
 def kubeconfig(node: Node, identity: str) -> dict[str, Any]:
-    """A kubeconfig with embedded certificates and one context, named like the node."""
+    """Return a kubeconfig for one identity in the node's cluster, with the certificates embedded.
+
+    Its only context has the name of the node. ``identity`` is a key of ``IDENTITIES``, or ``kubelet``.
+    """
     folder = node.folder / "pki"
     cluster = {"server": node.server, "certificate-authority-data": _read_base64(folder / "ca.crt")}
     user = {

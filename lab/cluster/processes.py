@@ -1,4 +1,4 @@
-"""The processes of a node: command lines and configuration files."""
+"""Define the command lines and configuration files of the processes that run on a node."""
 
 from __future__ import annotations
 
@@ -21,16 +21,16 @@ DELAY_QUEUE = 1
 
 @dataclass(frozen=True)
 class Process:
-    """A program run by supervisord. ``wait_for``: a shell condition that must be true before it starts."""
+    """Describe a program that supervisord runs."""
 
     name: str
     command: tuple[str, ...]
-    wait_for: str = ""
+    wait_for: str = ""  # a shell condition that must be true before the program starts
     autostart: bool = True
 
 
 def processes(node: Node) -> list[Process]:
-    """All processes of the node, in start order."""
+    """Return the processes that the node has in its profile, in the order in which they start."""
     result = [_etcd(node)] if node.runs_etcd else []
     result.append(_api_server(node))
     if node.profile != "servers":
@@ -41,7 +41,7 @@ def processes(node: Node) -> list[Process]:
 
 
 def files(node: Node) -> dict[Path, str]:
-    """Configuration files: path → text."""
+    """Return the texts of the configuration files that the node's processes need, by their paths."""
     etc = node.folder / "etc"
     texts = {etc / "audit.yaml": json.dumps(_audit_policy())}
     if node.profile == "pods":
@@ -60,6 +60,7 @@ def files(node: Node) -> dict[Path, str]:
 
 
 def api_is_reachable(node: Node) -> str:
+    """Return a Bash condition that is true when the node's API server accepts TCP connections."""
     return f"(exec 3<>/dev/tcp/{node.address}/{API_PORT}) 2>/dev/null"
 
 
@@ -89,7 +90,8 @@ def _etcd(node: Node) -> Process:
 # members only after that. With the default of one hour, tests with many failovers leave thousands of events.
 _EVENT_TTL = "5m"
 
-# The second one as in OpenShift. The control plane lacks it: the lab's operator may not change finalizers there.
+# The data planes enable the second plugin, as OpenShift does. The control plane does not, because the lab's operator
+# has no permission to change finalizers there.
 _ADMISSION_PLUGINS = ("NodeRestriction", "OwnerReferencesPermissionEnforcement")
 
 
@@ -129,11 +131,12 @@ def _api_server(node: Node) -> Process:
 
 
 def audit_log(node: Node) -> Path:
+    """Return the path of the audit log that the node's API server writes."""
     return node.folder / "logs" / "audit.log"
 
 
 def _audit_policy() -> dict[str, Any]:
-    """Log users and requests without bodies. Requests of the lab's own clients are left out."""
+    """Return an audit policy that logs requests without their bodies, except those of the lab's own clients."""
     return {
         "apiVersion": "audit.k8s.io/v1",
         "kind": "Policy",
@@ -186,6 +189,7 @@ def _scheduler(node: Node) -> Process:
 
 
 def containerd_socket(node: Node) -> Path:
+    """Return the path of the Unix socket on which the node's containerd listens."""
     return node.folder / "run" / "containerd.sock"
 
 
@@ -238,7 +242,7 @@ def _provisioner(node: Node) -> Process:
 
 def _delay() -> Process:
     command = shlex.join((str(program("node")), "delay", f"-queue={DELAY_QUEUE}", "-base=75ms", "-jitter=50ms"))
-    # Its timers make the delay, so they must be exact: without the timer slack of the other programs.
+    # This program delays packets with timers, which must be exact. So it does not keep the node's large timer slack.
     script = f"echo 50000 > /proc/$$/timerslack_ns; exec {command}"
     return Process("delay", ("sh", "-c", script), autostart=False)
 
@@ -268,7 +272,10 @@ SystemdCgroup = false
 
 
 def _cni_settings(node: Node) -> dict[str, Any]:
-    """Point-to-point links: traffic between two Pods of a node also passes the node's packet rules."""
+    """Return the CNI configuration, which gives each Pod a point-to-point connection to its node.
+
+    So the traffic between two Pods of one node also passes the node's packet rules.
+    """
     ipam = {
         "type": "host-local",
         "ranges": [[{"subnet": node.pod_network}]],
@@ -324,7 +331,7 @@ def _proxy_settings(node: Node) -> dict[str, Any]:
         "hostnameOverride": node.name,
         "clientConnection": {"kubeconfig": f"{node.folder}/pki/kube-proxy.kubeconfig"},
         "iptables": {"minSyncPeriod": "100ms", "syncPeriod": "30s"},
-        # 0: unchanged, because these limits apply to the whole machine.
+        # With 0, kube-proxy leaves these limits as they are. They apply to the whole machine.
         "conntrack": {
             "maxPerCore": 0,
             "min": 0,
@@ -335,7 +342,11 @@ def _proxy_settings(node: Node) -> dict[str, Any]:
 
 
 def _corefile(node: Node) -> str:
-    """Names such as ip-192-0-2-1.lab.test are for load balancers with host names."""
+    """Return the configuration of the node's CoreDNS.
+
+    Besides the names of the cluster, it resolves names such as ``ip-192-0-2-1.lab.test`` to the address that they
+    contain. These are for load balancers with host names.
+    """
     address = ".".join(f"{{{{ index .Match {number} }}}}" for number in range(1, 5))
     return f""".:53 {{
     errors

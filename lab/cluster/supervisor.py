@@ -1,4 +1,4 @@
-"""supervisord, one for each node: it runs the node's processes and reports their states."""
+"""Control the supervisord of each node, which runs the node's processes and reports their states."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ _TIMER_SLACK = 20_000_000
 
 
 class Supervisor:
-    """A supervisord in a network namespace, mount namespace and cgroup of its own."""
+    """Start and control a supervisord that has its own network namespace, mount namespace and cgroup."""
 
     def __init__(self, folder: Path, namespace: str, cgroup: str) -> None:
         self.folder = folder
@@ -42,9 +42,10 @@ class Supervisor:
         environment: Mapping[str, str],
         prepare: Sequence[str] = (),
     ) -> None:
-        """Write the configuration and start supervisord in the background.
+        """Write the configuration for these processes, and start supervisord in the background without waiting.
 
-        ``mounts``: target → source. ``prepare``: shell commands that run in the mount namespace after these mounts.
+        ``mounts`` maps the target of each bind mount to its source. ``prepare`` has shell commands that run in the
+        mount namespace after these mounts.
         """
         for name in ("run", "logs", "etc"):
             (self.folder / name).mkdir(parents=True, exist_ok=True)
@@ -67,6 +68,7 @@ class Supervisor:
             )
 
     def wait(self, timeout: float = 20.0) -> None:
+        """Wait until supervisord responds, or raise LabError after ``timeout`` seconds."""
         deadline = time.monotonic() + timeout
         while not self.alive():
             if time.monotonic() > deadline:
@@ -74,10 +76,14 @@ class Supervisor:
             time.sleep(0.05)
 
     def alive(self) -> bool:
+        """Return whether supervisord responds on its socket."""
         return self.states() is not None
 
     def states(self) -> dict[str, dict[str, Any]] | None:
-        """Process → its record in supervisord, or None if supervisord does not run."""
+        """Return what supervisord knows of each process, by its name, or None if supervisord does not run.
+
+        Each value is an entry of ``getAllProcessInfo``, with keys such as ``statename`` and ``pid``.
+        """
         try:
             records: Any = self._call().getAllProcessInfo()
         except (OSError, xmlrpc.client.Error, EOFError):
@@ -85,10 +91,14 @@ class Supervisor:
         return {record["name"]: record for record in records}
 
     def get_pid(self) -> int:
+        """Return the process ID of supervisord, which must be running."""
         return int(self._call().getPID())
 
     def set_running(self, process: str, running: bool) -> None:
-        """Start or stop one process. Does nothing if it is already in this state."""
+        """Start or stop the process with this name, and wait until supervisord has done so.
+
+        Does nothing if the process is already in that state. Other refusals of supervisord are ignored too.
+        """
         call = self._call().startProcess if running else self._call().stopProcess
         with contextlib.suppress(xmlrpc.client.Fault):  # ALREADY_STARTED, NOT_RUNNING
             call(process, True)
@@ -133,7 +143,10 @@ stdout_logfile_backups=1
 
 
 def _init(folder: Path, mounts: Mapping[Path, Path], prepare: Sequence[str]) -> str:
-    """The first script of a node. Its mounts are private to the node and disappear with the node's last process."""
+    """Return the first shell script of a node, which makes the node's mounts and then runs supervisord.
+
+    The mounts are private to the node, and disappear with its last process.
+    """
     lines = ["set -e", "mount --make-rshared /", "mount -t tmpfs -o mode=0755 netns /run/netns"]
     lines += [f"mount --bind {source} {target}" for target, source in mounts.items()]
     return "\n".join(

@@ -1,4 +1,7 @@
-"""Days of random steps on a lab while a client writes to a database. A seed repeats its day."""
+"""Run "days" of random faults and playbooks on a lab, while a client writes to a database.
+
+A day is a sequence of steps. The same seed gives the same steps.
+"""
 
 from pathlib import Path
 

@@ -1,7 +1,9 @@
-"""Runs the missing days, and writes the table in docs/reference/fault-tables.md. Run: make chaos
+"""Run the missing days of random steps, and write their tables in docs/reference/fault-tables.md.
 
-Uses the lab of the fault matrix. A second run at the same time needs its own lab: set KUBEBLOCKS_LAB_RANGE. Both
-add to the same rows.
+The days use the lab of the fault matrix. A second run at the same time needs its own lab: set KUBEBLOCKS_LAB_RANGE.
+Both runs add their results to the same file ``rows.jsonl``.
+
+Run: make chaos
 """
 
 from __future__ import annotations
@@ -26,6 +28,7 @@ _MAX_SEED = 10_000
 
 
 def parse_options() -> argparse.Namespace:
+    """Return the options of the command line of ``make chaos``."""
     parser = argparse.ArgumentParser(description="Run days of random steps on a lab, and check after each step.")
     parser.add_argument("--seed", type=int, metavar="N", help="run only this day, again if it exists")
     parser.add_argument("--steps", type=int, default=STEPS, metavar="K", help=f"steps in a day (default: {STEPS})")
@@ -37,18 +40,26 @@ def parse_options() -> argparse.Namespace:
 
 
 def choose_seed(existing: list[rows.Row]) -> int:
-    """A random one, so that two runs at the same time rarely choose the same."""
+    """Return a seed that none of the existing days has used.
+
+    The seed is random, so that two runs at the same time rarely choose the same.
+    """
     used = {row["seed"] for row in existing}
     return random.choice([seed for seed in range(_MAX_SEED) if seed not in used])  # noqa: S311 - not for cryptography
 
 
 def prepare_testbed(*, has_postgresql: bool) -> Testbed:
+    """Start or repair the lab of the fault matrix, with or without a PostgreSQL, and return it when it is healthy."""
     lab = postgresql if has_postgresql else matrix
     repair(lab.LAB)
     return replace(open_testbed(lab.LAB, lab.prepare_lab(), lab.SITE), has_postgresql=has_postgresql)
 
 
 def run_days(options: argparse.Namespace) -> int:
+    """Run days until there are enough or the time is over, and append the result of each to ``rows.jsonl``.
+
+    With ``--seed``, only that day runs. Returns the exit code: 1 as soon as a day fails, otherwise 0.
+    """
     began, testbed = time.monotonic(), prepare_testbed(has_postgresql=options.postgresql)
     days = options.days or (POSTGRESQL_DAYS if options.postgresql else DAYS)
     while True:
@@ -67,6 +78,7 @@ def run_days(options: argparse.Namespace) -> int:
 
 
 def main() -> int:
+    """Run the missing days unless ``--table`` is given, update the tables in any case, and return the exit code."""
     options, existing = parse_options(), rows.read(ROWS)
     print(f"{machine()}: {len(existing)} days")
     try:

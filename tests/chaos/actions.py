@@ -1,4 +1,7 @@
-"""Executes the steps of a day. Each raises AssertionError if its result is not the expected one."""
+"""Execute the steps of a day on the lab.
+
+Each step raises AssertionError if its result is not the expected one.
+"""
 
 from __future__ import annotations
 
@@ -47,7 +50,11 @@ _OTHER_RUN = ("[lease.held=", "another run held the Lease")
 
 
 def execute(testbed: Testbed, state: State, step: Step) -> None:
-    """``state``: before the step."""
+    """Execute one step on the lab, and raise AssertionError if its result is not the expected one.
+
+    ``state`` is the state before the step. On a lab with a PostgreSQL, the primary is first moved into the cluster that
+    a fault will hit. A playbook is repeated for up to ten minutes while its result has a temporary reason.
+    """
     if testbed.has_postgresql:
         put_primary_in_the_way(testbed.lab, state, step)
     if step.action in plan.PLAYBOOKS:
@@ -65,11 +72,14 @@ def _freeze(testbed: Testbed, _state: State, context: str) -> None:
 
 
 def _discard(_text: str) -> None:
-    """The messages of the lab are not shown."""
+    """Discard a progress message of the lab."""
 
 
 def _drain(testbed: Testbed, state: State, context: str) -> None:
-    """In an unmarked context KubeBlocks replaces the Pods, and the new ones wait for a node."""
+    """Drain the node of a data plane, except for the Pod of its writer.
+
+    In a context that is not marked, KubeBlocks must then replace the Pod of etcd, and the new Pod must wait for a node.
+    """
     options = ("--ignore-daemonsets", "--delete-emptydir-data", "--force", f"--timeout={TIMEOUT:.0f}s")
     kubectl(testbed.lab, context, "drain", *_ALL_NODES, *options, f"--pod-selector=!{WRITER_LABEL}")
     if context not in state.marked:
@@ -99,7 +109,7 @@ def _restart_operator(testbed: Testbed, _state: State, _context: str) -> None:
 
 
 def _upgrade(testbed: Testbed, _state: State, _context: str) -> None:
-    """With the values of a user, which do not have the marks."""
+    """Upgrade the operator with helm and a user's values, which lack the marks, and wait for its new Pods."""
     upgrade_manually(testbed.lab, "")
     _await_rollout(testbed)
 
@@ -111,7 +121,7 @@ def _await_rollout(testbed: Testbed) -> None:
 
 
 def _edit(testbed: Testbed, state: State, _context: str) -> None:
-    """Change an annotation of the members' Pods, or change it back."""
+    """Change an annotation of the etcd Pods through the Cluster, or change it back, and wait for the operator."""
     annotate(testbed.lab, ORIGINAL if state.is_edited else VALUE)
     cluster = get_object(testbed.lab, CLUSTERS, ETCD["name"], ETCD["namespace"])
     generation = cluster["metadata"]["generation"]
@@ -128,7 +138,7 @@ def _edit(testbed: Testbed, state: State, _context: str) -> None:
 
 
 def _scale(testbed: Testbed, _state: State, _context: str) -> None:
-    """While a context is marked, the admission policy must deny this."""
+    """Try to add members to the etcd, and check that the admission policy denies it while a context is marked."""
     replicas = len(testbed.contexts) + 2
     try:
         patch_cluster(testbed.lab, {"op": "replace", "path": f"{COMPONENT}/replicas", "value": replicas})
@@ -139,7 +149,10 @@ def _scale(testbed: Testbed, _state: State, _context: str) -> None:
 
 
 def repair(lab: Lab) -> None:
-    """Undo what a failed day has left, except marks."""
+    """Undo the faults, drains and changed annotation that a failed day has left in the lab, if it exists.
+
+    Marks are not removed.
+    """
     if not load(lab.name):
         return
     faults.heal(lab, None, _discard)
@@ -190,7 +203,10 @@ def _run_playbook(testbed: Testbed, state: State, step: Step) -> None:
 
 
 def _run_together(run: Callable[[], PlaybookResult], number: int) -> list[PlaybookResult]:
-    """Start several runs at once. Those that fail must say that they failed because of another one."""
+    """Start ``number`` runs of a playbook at once, and return their results.
+
+    If there are several runs, each one that fails must name another run or a temporary state as its reason.
+    """
     with ThreadPoolExecutor(number) as pool:
         results = [future.result() for future in [pool.submit(run) for _ in range(number)]]
     if number > 1:
@@ -200,5 +216,5 @@ def _run_together(run: Callable[[], PlaybookResult], number: int) -> list[Playbo
 
 
 def _is_temporary(result: PlaybookResult) -> bool:
-    """Whether another run, a late response or a recovering member is the reason of this result."""
+    """Return whether a playbook's result is due to another run, a late response or a recovering member."""
     return any(text in result.output for text in _OTHER_RUN) or is_uncertain(result) or is_too_early(result)

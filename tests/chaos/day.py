@@ -1,4 +1,4 @@
-"""Runs one day: random steps, with checks after each of them, while a client writes."""
+"""Run one day of random steps while a client writes, and check the lab after each step."""
 
 from __future__ import annotations
 
@@ -25,11 +25,17 @@ from lab.settings import LabError
 Log = Callable[[str], None]
 _PAUSE = 0.2  # seconds between two writes
 _ERRORS = (AssertionError, LabError, subprocess.SubprocessError, KeyError, ValueError)
-_MAX_LENGTH = 3000  # characters of a problem that are kept at its begin and at its end
+_MAX_LENGTH = 3000  # how many characters are kept at the beginning and at the end of a long problem
 
 
 def run_day(testbed: Testbed, seed: int, number: int, log: Log) -> Row:
-    """Stops at the first problem, and leaves the lab as it is then."""
+    """Run the day that has this seed and ``number`` random steps, and return its row for the table.
+
+    The row has the ``steps`` with their seconds, the numbers of ``acknowledged``, ``unacknowledged`` and ``lost``
+    writes to etcd, the longest ``write_gap`` and the ``duration`` in seconds, and the ``problem``, which is "" if the
+    day has passed. With a PostgreSQL, the key ``postgresql`` has the result of ``count_rows``, or is empty after a
+    problem. The day stops at the first problem, and leaves the lab as it is then.
+    """
     began, beginning = time.monotonic(), read_first_state(testbed)
     addresses, prefix = ",".join(testbed.addresses.values()), f"day/{seed}/"
     steps = plan_day(seed, number, testbed.members)
@@ -55,22 +61,23 @@ def run_day(testbed: Testbed, seed: int, number: int, log: Log) -> Row:
         "write_gap": round(writer.get_longest_gap(), 2),
         "duration": round(time.monotonic() - began, 1),
         "problem": shorten(problem),
-        "cause": "",  # of a problem, to be added by hand
+        "cause": "",  # the cause of a problem, which a person adds to the row
         **({"postgresql": {} if problem else postgresql.count_rows(testbed.lab)} if testbed.has_postgresql else {}),
     }
 
 
 def describe_lost(lost: list[int]) -> str:
+    """Return a problem that lists the numbers of these lost writes, or "" if there are none."""
     return f"lost writes: expected none, observed {lost}" if lost else ""
 
 
 def shorten(problem: str) -> str:
-    """The begin and the end, since the output of a playbook may be long."""
+    """Return the text of a problem with its middle cut out if it is long, as the output of a playbook can be."""
     return problem if len(problem) <= 2 * _MAX_LENGTH else f"{problem[:_MAX_LENGTH]} … {problem[-_MAX_LENGTH:]}"
 
 
 def _run_steps(testbed: Testbed, steps: list[Step], writer: Writer, log: Log) -> tuple[list[Row], str]:
-    """The steps with their durations, and the first problem."""
+    """Execute and check the steps until one fails, and return them with their seconds, and the problem or ""."""
     state, done = State(testbed.members), list[Row]()
     for step in steps:
         began = time.monotonic()
@@ -89,7 +96,11 @@ def _run_steps(testbed: Testbed, steps: list[Step], writer: Writer, log: Log) ->
 
 
 def check(testbed: Testbed, state: State, writer: Writer) -> str:
-    """What must be true after every step. Returns the first difference."""
+    """Check what must be true after every step, and return the first problem, or "" if there is none.
+
+    The marks must be those of ``state``, the responding members of etcd must have the same history, writes must go on,
+    and no acknowledged write may be lost. A problem of the PostgreSQL is not returned, but raises AssertionError.
+    """
     if problem := compare_marks(testbed, state) or compare_histories(testbed, state):
         return problem
     if testbed.has_postgresql:

@@ -1,4 +1,7 @@
-"""Plans days of random steps: which are possible in a state, and which state they must lead to. Pure functions."""
+"""Plan days of random steps: decide which steps are possible in a state, and which state each must lead to.
+
+The functions are pure.
+"""
 
 from __future__ import annotations
 
@@ -43,12 +46,11 @@ SITE_REFUSAL, SCALE_REFUSAL = "api.unreachable", "cannot add members to Cluster"
 
 @dataclass(frozen=True)
 class Step:
-    """``context``: the cluster that it concerns, if it is only one. ``runs``: how many runs of the playbook start at
-    the same time."""
+    """Describe one step of a day, such as a fault, a user's change or a run of a playbook."""
 
     action: str
-    context: str = ""
-    runs: int = 1
+    context: str = ""  # the cluster that the step concerns, if that is only one
+    runs: int = 1  # how many runs of the playbook start at the same time
 
     def __str__(self) -> str:
         return " ".join([self.action, *([self.context] if self.context else []), *(["twice"] if self.runs > 1 else [])])
@@ -56,69 +58,78 @@ class Step:
 
 @dataclass(frozen=True)
 class State:
-    """What must be true on the lab.
+    """Describe the faults, marks and changes that the lab must have between two steps."""
 
-    ``members``: context → number of members. ``faults``: context → CUT, FREEZE or DRAIN. ``marked``: according to the
-    record. ``disabled``: according to the operator's Deployments. ``without_pods``: marked contexts that were drained,
-    where the operator creates no Pods. ``is_edited``: whether the Cluster has the change of EDIT.
-    """
-
-    members: Mapping[str, int]
-    faults: Mapping[str, str] = field(default_factory=dict)
-    marked: frozenset[str] = frozenset()
-    disabled: frozenset[str] = frozenset()
-    without_pods: frozenset[str] = frozenset()
-    is_edited: bool = False
+    members: Mapping[str, int]  # context → number of etcd members there
+    faults: Mapping[str, str] = field(default_factory=dict)  # context → CUT, FREEZE or DRAIN
+    marked: frozenset[str] = frozenset()  # the contexts in the record of marks
+    disabled: frozenset[str] = frozenset()  # the contexts that the operator's Deployments have as disabled
+    without_pods: frozenset[str] = frozenset()  # marked contexts that were drained. The operator creates no Pods there
+    is_edited: bool = False  # whether the Cluster has the change that EDIT makes
 
     @property
     def unreachable(self) -> set[str]:
+        """Return the contexts that are cut off or frozen."""
         return {context for context, fault in self.faults.items() if fault != DRAIN}
 
     @property
     def unmarked_dead(self) -> list[str]:
+        """Return the contexts that are cut off or frozen and not marked yet, in sorted order."""
         return sorted(self.unreachable - self.marked)
 
     @property
     def returned(self) -> list[str]:
-        """Marked contexts without a fault."""
+        """Return the marked contexts that have no fault, in sorted order."""
         return sorted(self.marked - {*self.faults})
 
     @property
     def responding(self) -> set[str]:
-        """Contexts whose members respond."""
+        """Return the contexts whose members respond, because they have their Pods and no fault."""
         return {*self.members} - {*self.faults} - self.without_pods
 
     @property
     def complete(self) -> list[str]:
-        """Contexts without a fault that are not marked."""
+        """Return the contexts that have no fault and are not marked."""
         return [context for context in self.members if context not in self.faults and context not in self.marked]
 
     @property
     def spare(self) -> int:
-        """How many more members may fail. Those in marked contexts do not count, like in failover."""
+        """Return how many more members may fail before the etcd loses its quorum.
+
+        As in ``failover``, the members in marked contexts count as failed.
+        """
         return sum(self.members[context] for context in self.complete) - quorum(sum(self.members.values()))
 
     @property
     def is_managed(self) -> bool:
-        """Whether the operator can manage databases: not while a context is unreachable and not disabled."""
+        """Return whether the operator can manage databases, which needs each unreachable context to be disabled."""
         return self.unreachable <= self.disabled
 
     def can_replace_pods(self, context: str) -> bool:
-        """KubeBlocks creates Pods in order, and stops at the first one that is missing or not ready."""
+        """Return whether KubeBlocks can create a missing Pod in this context.
+
+        KubeBlocks creates Pods in order, and stops at the first Pod that is missing or not ready. So the operator must
+        work, and no earlier context may have a fault or a mark.
+        """
         contexts = list(self.members)
         return self.is_managed and {*contexts[: contexts.index(context)]} <= {*self.complete}
 
     @property
     def can_fail_back(self) -> bool:
-        """Whether KubeBlocks can create the Pods that are missing in returned contexts. Otherwise failback would wait
-        for them."""
+        """Return whether KubeBlocks could create the missing Pods in the returned contexts after a ``failback``.
+
+        Otherwise ``failback`` would wait for these Pods.
+        """
         unmarked = replace(self, marked=self.marked - {*self.returned})
         return all(unmarked.can_replace_pods(context) for context in self.without_pods & {*self.returned})
 
 
 def list_steps(state: State) -> Iterator[Step]:
-    """All possible steps. The database keeps its quorum in each. The lab has another database, whose only member is in
-    the context INTACT."""
+    """Yield all steps that a day may take in this state.
+
+    The etcd keeps its quorum in each step. The context ``INTACT`` is never cut off, frozen, drained or marked, because
+    it has the only member of another database of the lab.
+    """
     expendable = [context for context in state.complete if context != INTACT and state.members[context] <= state.spare]
     for context in [*expendable, *state.returned]:
         yield Step(CUT, context)
@@ -148,11 +159,11 @@ def _list_playbook_steps(state: State, expendable: Collection[str]) -> Iterator[
         if state.returned and not state.unmarked_dead:
             yield Step(FAILBACK, runs=2)
     if all(context in state.marked for context, fault in state.faults.items() if fault == DRAIN):
-        yield Step(SITE)  # otherwise it would wait for the members there
+        yield Step(SITE)  # site would wait for the members in a context that is drained and not marked
 
 
 def get_refusal(state: State, step: Step) -> str:
-    """What the error must contain. Empty if the step must succeed."""
+    """Return the text that the error of this step must contain in this state, or "" if the step must succeed."""
     if step.action == SCALE:
         return SCALE_REFUSAL
     if step.action == SITE and state.unmarked_dead:
@@ -165,13 +176,14 @@ def get_refusal(state: State, step: Step) -> str:
 
 
 def get_accepted_risks(state: State, step: Step) -> list[str]:
+    """Return the ids of the risks that the playbook of this step must accept in order to succeed in this state."""
     if step.action == FAILOVER and len(state.unmarked_dead) > 1:
         return [MULTIPLE]
     return [WEAK_EVIDENCE] if step.action == FAILBACK and {*state.returned} & state.without_pods else []
 
 
 def apply_step(state: State, step: Step) -> State:
-    """The state that the step must lead to."""
+    """Return the state that the step must lead to, which is the same state if the step must be refused."""
     if get_refusal(state, step):
         return state
     if step.action in (CUT, FREEZE, DRAIN, HEAL):
@@ -194,7 +206,7 @@ def _change_faults(state: State, step: Step) -> State:
 
 
 def _change_marks(state: State, step: Step) -> State:
-    """Each playbook also restores marks that the operator has lost."""
+    """Return the state after a playbook, which sets or removes marks and restores those that the operator lost."""
     marked = state.marked
     if step.action == FAILOVER:
         marked |= {*state.unmarked_dead}
@@ -206,7 +218,10 @@ def _change_marks(state: State, step: Step) -> State:
 
 
 def plan_day(seed: int, number: int, members: Mapping[str, int]) -> list[Step]:
-    """The same steps for the same arguments. The last ones restore the state of the beginning, and are not counted."""
+    """Return ``number`` random steps, followed by the steps that restore the state of the beginning.
+
+    The same arguments give the same steps. ``members`` has the number of etcd members in each context.
+    """
     generator = random.Random(seed)  # noqa: S311 - not for cryptography
     state, steps = State(members), list[Step]()
     for _ in range(number):

@@ -1,4 +1,7 @@
-"""Makes the table of days in docs/reference/fault-tables.md. Pure functions, except ``update``."""
+"""Make the tables of days in docs/reference/fault-tables.md.
+
+The functions are pure, except for ``update``.
+"""
 
 from __future__ import annotations
 
@@ -14,16 +17,18 @@ _HEADER = ("seed", "steps", "minutes", "longest write gap", "writes acknowledged
 
 
 def replace_table(text: str, rows: Sequence[Row]) -> str:
-    """The page with new tables."""
+    """Return the text of the page with new tables for these days: one without and one with a PostgreSQL."""
     text = replace_section(text, BEGIN, END, format_table(select_days(rows, has_postgresql=False)))
     return replace_section(text, POSTGRESQL_BEGIN, POSTGRESQL_END, format_table(select_days(rows, has_postgresql=True)))
 
 
 def select_days(rows: Sequence[Row], *, has_postgresql: bool) -> list[Row]:
+    """Return the rows of the days that ran on a lab with a PostgreSQL, or of those that ran without one."""
     return [row for row in rows if ("postgresql" in row) == has_postgresql]
 
 
 def format_table(rows: Sequence[Row]) -> str:
+    """Return a Markdown table with a line for each day, after a paragraph that says when and where they ran."""
     if not rows:
         return "No day was run yet."
     return f"{describe_origin(rows)}\n\n{format_markdown([_HEADER, *map(_format_day, rows)])}"
@@ -43,4 +48,5 @@ def _format_day(row: Row) -> Sequence[str]:
 
 
 def update(rows: Sequence[Row], page: Path = PAGE) -> None:
+    """Rewrite the tables of days in the file of the page from these rows."""
     page.write_text(replace_table(page.read_text(), rows))

@@ -1,4 +1,4 @@
-"""The fault matrix: breaks a lab in many ways while a database is written to, and measures the result."""
+"""Measure the fault matrix: break a lab in many ways while a client writes to a database, and note the results."""
 
 from pathlib import Path
 

@@ -1,6 +1,9 @@
-"""Measures the missing rows of the fault matrix, and writes the tables of faults in the docs. Run: make fault-matrix
+"""Measure the missing rows of the fault matrix, and write its tables in docs/reference/fault-tables.md.
 
-A second run at the same time needs its own lab: set KUBEBLOCKS_LAB_RANGE. Both add to the same rows.
+A second run at the same time needs its own lab: set KUBEBLOCKS_LAB_RANGE. Both runs add their results to the same file
+``rows.jsonl``.
+
+Run: make fault-matrix
 """
 
 from __future__ import annotations
@@ -16,6 +19,7 @@ Missing = tuple[str, str, float]  # kind of row, fault, window
 
 
 def parse_options() -> argparse.Namespace:
+    """Return the options of the command line of ``make fault-matrix``."""
     parser = argparse.ArgumentParser(description="Measure the missing rows of the fault matrix.")
     names = sorted({kind.name for kind in (*kinds.KINDS, *kinds.POSTGRESQL_KINDS)})
     parser.add_argument("--postgresql", action="store_true", help="measure the rows of PostgreSQL, not those of etcd")
@@ -30,7 +34,10 @@ def parse_options() -> argparse.Namespace:
 
 
 def list_missing(options: argparse.Namespace, existing: list[rows.Row]) -> list[Missing]:
-    """In the order in which they are measured."""
+    """Return the rows that the options ask for and that do not exist yet, in the order of their measurement.
+
+    Each entry has the kind of the row, the name of the fault, and the value of ``failover_window`` in seconds.
+    """
     missing = (_list_for_postgresql if options.postgresql else _list_for_etcd)(options, existing)
     return [key for key in missing if options.only in (None, key[1])]
 
@@ -53,6 +60,11 @@ def _list_for_postgresql(options: argparse.Namespace, existing: list[rows.Row]) 
 
 
 def measure(options: argparse.Namespace) -> int:
+    """Prepare the lab, and measure the missing rows until none is left or the time is over.
+
+    Each row is appended to ``rows.jsonl``. Returns the exit code: 1 as soon as the lab is not healthy after a fault,
+    otherwise 0.
+    """
     from fault_matrix import postgresql, runs, testbed
 
     began, inventory = time.monotonic(), (postgresql if options.postgresql else testbed).prepare_lab()
@@ -75,6 +87,7 @@ def measure(options: argparse.Namespace) -> int:
 
 
 def format_row(row: rows.Row) -> str:
+    """Return one line for the log that sums up a measured row, and points out an unexpected verdict."""
     if row["kind"] == rows.VERDICT:
         return f"{row['fault']} in {row['context']}: {row['verdicts']}"
     expected = kinds.BY_NAME[row["fault"]].verdict if row["kind"] == rows.FAULT else row["verdict"]
@@ -87,6 +100,10 @@ def format_row(row: rows.Row) -> str:
 
 
 def main() -> int:
+    """List or measure the missing rows, as the command line says, and return the exit code.
+
+    Except with ``--list``, the tables in the documentation are updated, also after an error.
+    """
     options, existing = parse_options(), rows.read()
     missing = list_missing(options, existing)
     if options.list:

@@ -1,4 +1,7 @@
-"""The faults of the matrix, their expected verdicts, and how many rows each needs. Pure functions."""
+"""Define the faults of the matrix, their expected verdicts, and how many rows each fault needs.
+
+The functions are pure.
+"""
 
 from __future__ import annotations
 
@@ -16,24 +19,24 @@ ROWS_BY_OUTAGE, POSTGRESQL_ROWS = 30, 2
 
 @dataclass(frozen=True)
 class Kind:
-    """A kind of fault. ``faults``: context, fault of the lab, and direction. ``procedure``: what is done during the
-    fault, a function in ``procedures``. ``steps``: number of kinds that share the required rows, because each is one
-    step of the same fault."""
+    """Describe one kind of fault in the matrix: how the lab is broken, and what is done and expected then."""
 
     name: str
     description: str
-    verdict: str
+    verdict: str  # the expected verdict on the broken contexts
+    # For each fault of the lab: its context, its kind (``how``) and its direction.
     faults: tuple[tuple[str, str, str], ...] = ((VICTIM, "partition", ""),)
-    procedure: str = "fail_over"
-    steps: int = 1
+    procedure: str = "fail_over"  # the function in the module ``procedures`` that runs during the fault
+    steps: int = 1  # how many kinds share the required rows, because each of them is one step of the same fault
 
     @property
     def is_dead(self) -> bool:
+        """Return whether the broken clusters are expected to get the verdict ``DEAD``."""
         return self.verdict == DEAD
 
     @property
     def contexts(self) -> list[str]:
-        """The contexts with a fault."""
+        """Return the contexts that this fault breaks, which are none if it only disconnects the Ansible host."""
         return [context for context, _, _ in self.faults if context != OBSERVER]
 
 
@@ -84,7 +87,7 @@ KINDS = (
     ),
 )
 BY_NAME = {kind.name: kind for kind in KINDS}
-# Each fault that the lab has. No verdict is expected here: the table shows which there was.
+# The rows of PostgreSQL cover each fault that the lab has. They expect no verdict: the table shows which one was given.
 POSTGRESQL_KINDS = (
     *KINDS[: KINDS.index(BY_NAME[OBSERVER]) + 1],
     Kind("wiped", "its disks are emptied", "", ((VICTIM, "wipe", ""),)),
@@ -96,5 +99,8 @@ FALSE_VERDICTS = {"api": (DEAD,), OBSERVER: (DEAD, DATA_DOWN)}
 
 
 def get_required_rows(window: float, rows: int) -> Mapping[tuple[str, float], int]:
-    """(Fault, window) → number of rows. The steps of one fault share them."""
+    """Return how many rows each fault of etcd needs with this window, by pairs of fault name and window.
+
+    Each fault needs ``rows`` rows. The kinds that are steps of one fault share this number, rounded up.
+    """
     return {(kind.name, window): -(-rows // kind.steps) for kind in KINDS}

@@ -1,4 +1,7 @@
-"""The end of a playbook: its result, and what the table says about it. Pure functions."""
+"""Parse the result of a playbook, and describe it for the table of the fault matrix.
+
+The functions are pure.
+"""
 
 from __future__ import annotations
 
@@ -19,22 +22,28 @@ _ERRORS = {
 
 @dataclass
 class Outcome:
-    """The end of a playbook. ``result``: of the module context_mark. ``errors``: messages of all failed or refused
-    tasks. ``ended_at``: when context_mark ended."""
+    """Hold the result of one run of a playbook."""
 
-    code: int
-    result: dict[str, Any] = field(default_factory=dict)
-    changed: int = 0
-    errors: str = ""
-    ended_at: str = ""
+    code: int  # the exit code
+    result: dict[str, Any] = field(default_factory=dict)  # what the module context_mark has returned
+    changed: int = 0  # the number of changed tasks on all hosts
+    errors: str = ""  # the messages of all tasks that have failed or refused
+    ended_at: str = ""  # when context_mark ended, in ISO 8601
 
     @property
     def refusals(self) -> list[str]:
-        """The ids of the findings that stopped it."""
+        """Return the sorted ids of the findings that stopped the playbook, or an empty list if it has succeeded.
+
+        Only the ids that begin with ``failover.``, ``failback.`` or ``identity.`` are recognized.
+        """
         return sorted(set(_FINDING_ID.findall(self.errors))) if self.code else []
 
 
 def parse_output(code: int, output: str) -> Outcome:
+    """Return the outcome of a playbook from its exit code and the output of Ansible's JSON callback.
+
+    If the output has no JSON report, the outcome only has the exit code.
+    """
     begin = re.search(r"^\{$", output, re.M)
     if not begin:
         return Outcome(code)
@@ -51,7 +60,10 @@ def parse_output(code: int, output: str) -> Outcome:
 
 
 def describe_outcome(outcome: Outcome) -> str:
-    """What a run of failover or failback did, for the table: ids of findings instead of their messages."""
+    """Return a short phrase for the table that says what a run of ``failover`` or ``failback`` did.
+
+    An example is ``marked k8s-3 by helm``. A refusal is described by the ids of its findings instead of their messages.
+    """
     if outcome.refusals:
         return f"refused by {', '.join(outcome.refusals)}"
     if outcome.code:

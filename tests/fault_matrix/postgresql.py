@@ -1,4 +1,7 @@
-"""The lab with a PostgreSQL, and its rows of the matrix. Each fault hits the cluster of the primary."""
+"""Prepare a lab with a PostgreSQL, and measure its rows of the fault matrix.
+
+Each fault of a cluster hits the cluster of the primary.
+"""
 
 from __future__ import annotations
 
@@ -34,7 +37,10 @@ _PAUSE = 0.25  # seconds between two rows of a client
 
 
 def prepare_lab() -> Path:
-    """Start it, or heal an existing one. Returns its inventory."""
+    """Start or heal the lab, install a PostgreSQL with a writer in each data plane, and return the inventory.
+
+    Raises AssertionError if ``site`` fails or the lab does not become healthy.
+    """
     if load(LAB.name):
         faults.heal(LAB, None, log)
     lifecycle.up(LAB, log)
@@ -48,7 +54,13 @@ def prepare_lab() -> Path:
 
 
 def measure_fault(name: str) -> Row:
-    """Inject the fault, run failover, heal it, and wait until the lab is healthy."""
+    """Inject the named fault, run ``failover``, heal the fault, and return the measured row for PostgreSQL.
+
+    The primary and the leader of its coordinator are first moved into the cluster that will be broken. The row has the
+    ``verdict``, the ``actions`` of the playbook, the number of ``primaries`` that have written, the numbers of
+    ``acknowledged`` and ``lost`` rows, and the ``state`` of the lab after waiting for it to become healthy. ``lasted``,
+    ``write_gap``, ``recovery`` and ``duration`` are seconds.
+    """
     (kind,), began = [each for each in POSTGRESQL_KINDS if each.name == name], time.monotonic()
     postgresql.move_leader(LAB, VICTIM)
     postgresql.move_leader(LAB, VICTIM, ETCD)
@@ -58,7 +70,7 @@ def measure_fault(name: str) -> Row:
     recovery = time.monotonic() - healed
     others = sorted(postgresql.MEMBERS.keys() - {VICTIM})
     postgresql.await_writes(LAB, others)
-    # The client in a cluster that was rebuilt is gone, with its record.
+    # The writer in a cluster that was rebuilt is gone, and so is its log of acknowledged rows.
     rows = postgresql.read_rows(LAB, others if name == "rebuilt" else postgresql.MEMBERS)
     verdicts = {context: entry["verdict"] for context, entry in outcome.result.get("verdicts", {}).items()}
     row = {
@@ -79,7 +91,7 @@ def measure_fault(name: str) -> Row:
 
 
 def _fail_over(kind: Kind) -> tuple[Outcome, float]:
-    """What failover did during the fault, and for how many seconds that lasted."""
+    """Run ``failover`` during a fault of at least 30 seconds, and return its outcome and the fault's seconds."""
     with inject_faults(LAB, *(faults.Fault(*fault) for fault in kind.faults)):
         began, words = time.monotonic(), ("playbooks/failover.yml", "-e", json.dumps(SHORT_WINDOW))
         result = run_playbook(LAB, *words, ANSIBLE_STDOUT_CALLBACK="ansible.builtin.json")
@@ -88,7 +100,7 @@ def _fail_over(kind: Kind) -> tuple[Outcome, float]:
 
 
 def _recover() -> str:
-    """Remove the marks, and wait until status finds nothing. Returns the state of the lab."""
+    """Remove the marks, wait until ``status`` finds nothing, and return ``HEALTHY`` or the remaining problems."""
     if get_marks(LAB):
         retry_until_unmarked(lambda: run_with_short_window(LAB, "failback", **SITE))
 

@@ -1,4 +1,7 @@
-"""What is done during and after a fault. Each procedure adds its results to the row."""
+"""Define the procedures that run playbooks and checks while a fault of the matrix lasts.
+
+Each procedure adds its results to the row and the actions of its ``FaultRun``.
+"""
 
 from __future__ import annotations
 
@@ -33,15 +36,20 @@ _NO_SOURCES = {"kubeblocks_chart_ref": "/nowhere", "kubeblocks_probe_image": "la
 
 @dataclass
 class FaultRun:
-    """One fault from its beginning to its end. ``actions``: what the playbooks did, in order."""
+    """Collect the results of one fault of the matrix, from its beginning to its end."""
 
     kind: Kind
-    window: float
+    window: float  # the value of failover_window, in seconds
     inventory: Path
-    actions: list[str] = field(default_factory=list)
+    actions: list[str] = field(default_factory=list)  # what the playbooks did, in order
     row: Row = field(default_factory=dict)
 
     def run_failover(self, **variables: Any) -> Outcome:
+        """Run ``failover`` with these further variables, note what it did in ``actions``, and return its outcome.
+
+        The row gets the ``verdicts`` of the first run that has any, the reasons of ``unknown`` verdicts, and the
+        ``seconds`` of the latest run that reports them.
+        """
         defaults = {"failover_window": self.window, "failover_accept": _ACCEPT.get(self.kind.name, [])}
         outcome = testbed.run_playbook("failover", self.inventory, **defaults | variables)
         verdicts = outcome.result.get("verdicts", {})
@@ -57,6 +65,7 @@ class FaultRun:
         return outcome
 
     def change_canary(self) -> None:
+        """Change the canary's Cluster, and note in the row after how many seconds that was observed and served."""
         self.row |= asdict(testbed.change_canary(120))
 
 
@@ -64,6 +73,10 @@ class FaultRun:
 
 
 def fail_over(run: FaultRun) -> None:
+    """Run ``failover``, and if it has marked a cluster, measure how soon the operator serves a change.
+
+    If the Ansible host is disconnected, the verdicts for the row are read from the module context_health_info instead.
+    """
     outcome = run.run_failover()
     if run.kind.verdict == ISOLATED:
         run.row["verdicts"] = testbed.get_verdicts(run.window)
@@ -72,7 +85,10 @@ def fail_over(run: FaultRun) -> None:
 
 
 def restart_operator(run: FaultRun) -> None:
-    """A restarted operator does not work while a dead context is not marked, and works with the mark."""
+    """Restart the operator while a dead context is not marked, and try a change before and after ``failover``.
+
+    This shows that a restarted operator does not work without the mark, and works with it.
+    """
     failover.delete_operator_pods(testbed.LAB)
     time.sleep(5)  # until the old Pods have ended
     times = testbed.change_canary(_WITHOUT_MARK)
@@ -84,14 +100,21 @@ def restart_operator(run: FaultRun) -> None:
 
 
 def remove_sources(run: FaultRun) -> None:
-    """Charts and images cannot be downloaded, and DNS does not work. The images on the nodes remain."""
+    """Run ``failover`` and try a change while the chart, the probe image and the control plane's DNS are gone.
+
+    The images that are on the nodes stay there.
+    """
     with without_program(testbed.LAB, "control", "dns"):
         run.run_failover(**_NO_SOURCES)
         run.change_canary()
 
 
 def remove_image(run: FaultRun) -> None:
-    """Each Pod of the operator starts with the tools image. Without it new Pods do not start, and the old ones stay."""
+    """Run ``failover`` while the operator's node lacks the tools image, and the chart and probe image are gone.
+
+    Each Pod of the operator starts with the tools image. Without it new Pods do not start, and the old Pods stay. The
+    image is then restored, ``failover`` runs again if it has left no mark, and a change is tried.
+    """
     testbed.remove_tools_image()
     try:
         run.run_failover(**_NO_SOURCES, failover_watch_timeout=_ROLLOUT_TIMEOUT)
@@ -104,19 +127,25 @@ def remove_image(run: FaultRun) -> None:
 
 
 def rebuild(run: FaultRun) -> None:
+    """Run ``failover``, let a new cluster return under the dead one's name, and note whether ``failback`` refuses."""
     fail_over(run)
     # The playbook verifies identities before it checks the marks, so either may refuse.
     _return_changed(run, "rebuild", {unmark.IDENTITY, "identity.changed"}, VICTIM)
 
 
 def wipe(run: FaultRun) -> None:
+    """Run ``failover``, let the dead cluster return with empty volumes, and note whether ``failback`` refuses."""
     fail_over(run)
     pod = f"etcd-etcd-{testbed.LAB.node(VICTIM).index - 1}"
     _return_changed(run, "wipe", {unmark.MEMBER_PROBLEM, unmark.EMPTY_DISK}, pod)
 
 
 def _return_changed(run: FaultRun, how: str, expected: set[str], name: str) -> None:
-    """The cluster returns, but not as it was. The mark must not be removed, and the message must have this name."""
+    """Let the dead cluster return with the lab's fault ``how``, run ``failback``, and note what it did.
+
+    The playbook should keep the mark and refuse with one of the ``expected`` ids, and its message should contain
+    ``name``.
+    """
     testbed.heal()
     testbed.fail((VICTIM, how, ""))
     outcome = poll(
@@ -130,7 +159,10 @@ def _return_changed(run: FaultRun, how: str, expected: set[str], name: str) -> N
 
 
 def kill_failover(run: FaultRun) -> None:
-    """Kill failover after a step. The next run must complete the mark, and another one must change nothing."""
+    """Kill ``failover`` after the step that the fault names, run it twice more, and note what each run did.
+
+    The first of these runs should complete the mark, and the second should change nothing.
+    """
     step = run.kind.name.partition(": ")[2]
     old_leaders = _list_leaders()
     process = testbed.start_playbook("failover", run.inventory, failover_window=run.window)
@@ -160,7 +192,11 @@ def kill_failover(run: FaultRun) -> None:
 
 
 class Stepper:
-    """Runs a process for a moment at a time, so that nothing happens between a check of its progress and its end."""
+    """Let a process run for only a moment at a time, so that it can be killed at an exact point of its work.
+
+    The process and its new children are frozen in a cgroup during each check, so nothing happens between a check of
+    their progress and their end.
+    """
 
     _INTERVAL = 0.01  # seconds
 
@@ -171,7 +207,11 @@ class Stepper:
             (folder / "cgroup.procs").write_text(str(pid))  # child processes are added automatically
 
     def stops_at(self, condition: Callable[[], bool]) -> bool:
-        """Whether the condition is met. If so, the process stays frozen until it is killed."""
+        """Freeze the process, and return whether the condition is met.
+
+        If it is met, the process stays frozen until it is killed. Otherwise the process goes on, and the call returns
+        10 ms later.
+        """
         cgroups.freeze(self._name)
         if condition():
             return True
@@ -180,6 +220,7 @@ class Stepper:
         return False
 
     def kill(self) -> None:
+        """Kill the process with all its children, and remove their cgroup."""
         kill_tree(self._pid)
         cgroups.kill(self._name)
 
@@ -201,7 +242,7 @@ def _list_in_operator_namespace(group: str, kind: str) -> list[dict[str, Any]]:
 
 
 def _holds_lease(pid: int) -> bool:
-    """Whether this run holds the Lease. From then on it writes."""
+    """Return whether the playbook with this process ID holds the Lease, after which it begins to write."""
     leases = _list_in_operator_namespace("coordination.k8s.io/v1", "leases")
     holders = [str(lease["spec"].get("holderIdentity")) for lease in leases if lease["metadata"]["name"] == LEASE]
     return any(f"/{pid}/" in holder for holder in holders)
@@ -218,7 +259,7 @@ def _has_stand_ins() -> bool:
 
 
 def _is_configured() -> bool:
-    """Whether the context is disabled in all Deployments of the operator."""
+    """Return whether the broken context is disabled in all Deployments of the operator."""
     deployments = _list_in_operator_namespace("apps/v1", "deployments")
     arguments = [failover.find_disabled_arguments(deployment) for deployment in deployments]
     return bool(arguments) and all(any(VICTIM in value for value in values) for values in arguments)

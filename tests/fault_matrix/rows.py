@@ -1,6 +1,6 @@
-"""The rows of the matrix, one JSON object per line.
+"""Read and write the measured rows of the fault matrix, which a file holds as one JSON object per line.
 
-Each row has the commit that it was measured with. A change of the rules for verdicts or marks must remove the rows of
+Each row names the commit that it was measured with. A change of the rules for verdicts or marks must remove the rows of
 the affected faults in the same commit.
 """
 
@@ -22,10 +22,12 @@ Row = dict[str, Any]
 
 
 def read(path: Path = ROWS) -> list[Row]:
+    """Return the measured rows in a file with one JSON object per line, or an empty list if there is no file."""
     return [json.loads(line) for line in path.read_text().splitlines() if line] if path.exists() else []
 
 
 def append(row: Row, path: Path = ROWS) -> None:
+    """Append a measured row to the file, as one line of JSON."""
     with path.open("a") as file:
         file.write(json.dumps(row, ensure_ascii=False) + "\n")
 
@@ -33,13 +35,16 @@ def append(row: Row, path: Path = ROWS) -> None:
 def list_missing(
     rows: Iterable[Row], required: Mapping[tuple[str, float], int], kind: str = FAULT
 ) -> list[tuple[str, float]]:
-    """The rows that must still be measured, as (fault, window). Those with the fewest rows come first."""
+    """Return a pair of fault name and window for each row of this kind that must still be measured.
+
+    ``required`` has the number of rows for each such pair. The pairs with the fewest rows come first.
+    """
     existing = Counter((row["fault"], row["window"]) for row in rows if row["kind"] == kind)
     missing = [(number, key) for key, count in required.items() for number in range(existing[key], count)]
     return [key for _, key in sorted(missing, key=lambda entry: entry[0])]
 
 
 def get_percentile(values: Sequence[float], share: float) -> float:
-    """The smallest measured value that is not exceeded by at least this share of all values."""
+    """Return the smallest of the values that at least this share (0 to 1) of all values does not exceed."""
     ordered = sorted(values)
     return ordered[max(0, math.ceil(share * len(ordered)) - 1)]

@@ -1,4 +1,4 @@
-"""Measures the rows of the matrix: a whole fault with a writer, or only the verdicts during an outage."""
+"""Measure etcd's rows of the matrix: a whole fault with a writer, or only the verdicts during an outage."""
 
 from __future__ import annotations
 
@@ -33,7 +33,11 @@ VERSIONS = {
 
 
 def make_origin(**fields: Any) -> Row:
-    """The first fields of every row, followed by these."""
+    """Return the fields with which every measured row begins, followed by the given fields.
+
+    These are the ``date``, the ``commit`` of the checkout, the ``versions`` of the programs, the ``machine`` and its
+    ``load``.
+    """
     command = ["git", "rev-parse", "--short=10", "HEAD"]
     commit = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=True).stdout.strip()
     return {
@@ -52,7 +56,13 @@ def _read_memory_size() -> float:
 
 
 def measure_fault(name: str, window: float, inventory: Path) -> Row:
-    """Inject the fault, run the playbooks, heal it, and wait until the lab is healthy."""
+    """Inject the named fault while a client writes to etcd, run its procedure, heal it, and return the row.
+
+    ``window`` is the value of ``failover_window`` in seconds. The row has the ``verdict``, the ``actions`` of the
+    playbooks, the numbers of ``acknowledged``, ``unacknowledged`` and ``lost`` writes, and the ``state`` of the lab
+    after waiting for it to become healthy. ``observed``, ``served``, ``write_gap``, ``recovery`` and ``duration`` are
+    seconds. The first three are None if they were not measured.
+    """
     kind, began = BY_NAME[name], time.monotonic()
     run = FaultRun(kind, window, inventory)
     leader = testbed.move_leader(VICTIM if kind.contexts else INTACT)
@@ -92,13 +102,16 @@ def measure_fault(name: str, window: float, inventory: Path) -> Row:
 
 
 def describe_verdicts(kind: Kind, verdicts: Mapping[str, str]) -> str:
-    """Those on the contexts with a fault, or else on all."""
+    """Return the different verdicts on the broken contexts as one text, such as ``DEAD``.
+
+    If the fault breaks no context, the verdicts on all contexts are used. A missing verdict is ``none``.
+    """
     relevant = [verdicts.get(context, "none") for context in kind.contexts] or sorted(set(verdicts.values()))
     return ", ".join(dict.fromkeys(relevant)) or "none"
 
 
 def _recover(run: FaultRun) -> str:
-    """Remove the marks, and wait until the lab is healthy. Returns its state."""
+    """Remove the marks, wait until the lab is healthy, and return ``HEALTHY`` or its problems, with any notes."""
     notes, refusals = list[str](), list[str]()
     if get_marks(testbed.LAB) or run.kind.is_dead:
         outcome = testbed.run_failback(run.inventory, run.window, refusals)
@@ -116,7 +129,11 @@ def _recover(run: FaultRun) -> str:
 
 
 def measure_verdicts(name: str, number: int) -> Row:
-    """The verdicts during an outage in which no cluster is dead. The contexts take turns."""
+    """Cause the named outage, in which no cluster is dead, and return a row with the verdicts on all contexts.
+
+    ``number`` counts the measurements, and chooses the broken data plane so that they alternate. The outage is healed
+    at the end.
+    """
     contexts = ("k8s-2", VICTIM, SECOND_VICTIM)
     context = OBSERVER if name == OBSERVER else contexts[number % len(contexts)]
     testbed.fail((context, name, ""))

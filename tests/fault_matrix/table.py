@@ -1,4 +1,7 @@
-"""Makes the tables in docs/reference/fault-tables.md from the rows. Pure functions, except ``update``."""
+"""Make the tables of the fault matrix in docs/reference/fault-tables.md from the measured rows.
+
+The functions are pure, except for ``update``.
+"""
 
 from __future__ import annotations
 
@@ -18,19 +21,20 @@ _NONE = "-"
 
 
 def replace_tables(text: str, rows: Sequence[Row]) -> str:
-    """The page with new tables."""
+    """Return the text of the page with new tables for etcd and for PostgreSQL, made from these rows."""
     text = replace_section(text, BEGIN, END, format_tables([row for row in rows if row["kind"] != POSTGRESQL]))
     section = format_postgresql([row for row in rows if row["kind"] == POSTGRESQL])
     return replace_section(text, POSTGRESQL_BEGIN, POSTGRESQL_END, section)
 
 
 def replace_section(text: str, begin: str, end: str, section: str) -> str:
-    """The page with a new section between two lines."""
+    """Return the text with ``section`` in place of whatever stands between the markers ``begin`` and ``end``."""
     before, rest = text.split(begin)
     return f"{before}{begin}\n\n{section}\n\n{end}{rest.split(end)[1]}"
 
 
 def format_tables(rows: Sequence[Row]) -> str:
+    """Return the Markdown for etcd's rows: their origin, the table of faults, and the table of false verdicts."""
     if not rows:
         return "Nothing was measured yet."
     faults, verdicts = ([row for row in rows if row["kind"] == kind] for kind in (FAULT, VERDICT))
@@ -38,6 +42,7 @@ def format_tables(rows: Sequence[Row]) -> str:
 
 
 def format_postgresql(rows: Sequence[Row]) -> str:
+    """Return the Markdown for PostgreSQL's rows: their origin, and a table with a line for each measured fault."""
     if not rows:
         return "Nothing was measured yet."
     header = (
@@ -73,7 +78,10 @@ def _format_writes(rows: Sequence[Row]) -> str:
 
 
 def describe_origin(rows: Sequence[Row]) -> str:
-    """Dates, commits, machines and versions, each value once."""
+    """Return a paragraph that gives the number of these rows and their dates, commits, machines and versions.
+
+    Dates, commits and the load are given as ranges. There must be at least one row.
+    """
     dates = [row["date"] for row in rows]
     commits = list(dict.fromkeys(row["commit"] for row in rows))
     first, last = min(dates), max(dates)
@@ -128,7 +136,7 @@ def _format_fault(kind: Kind, rows: Sequence[Row]) -> Sequence[str]:
 
 
 def _count_values(values: Iterable[str]) -> str:
-    """Each value once, with its count if there are several."""
+    """Return a text that lists each value once, with its count if there are different values."""
     counts = Counter(values)
     return " / ".join(f"{value} ({count})" if len(counts) > 1 else value for value, count in counts.most_common())
 
@@ -162,10 +170,11 @@ def _format_verdicts(rows: Sequence[Row]) -> str:
 
 
 def format_markdown(lines: Sequence[Sequence[str]]) -> str:
-    """A table whose first line is the header."""
+    """Return a Markdown table of these lines of cells, of which the first line is the header."""
     rows = [f"| {' | '.join(' '.join(cell.split()).replace('|', '/') for cell in line)} |" for line in lines]
     return "\n".join([rows[0], "|" + "---|" * len(lines[0]), *rows[1:]])
 
 
 def update(rows: Sequence[Row], page: Path = PAGE) -> None:
+    """Rewrite the tables of the fault matrix in the file of the page from these rows."""
     page.write_text(replace_tables(page.read_text(), rows))

@@ -1,4 +1,8 @@
-"""The lab of the matrix: its databases and playbooks, its faults, and its repair after a fault."""
+"""Prepare the lab of the fault matrix, run playbooks and faults on it, and repair it afterwards.
+
+The lab has four data planes, an etcd with five members, and the *canary*: an etcd with one member, whose changes show
+whether the operator works.
+"""
 
 from __future__ import annotations
 
@@ -58,10 +62,15 @@ _TEMPORARY_REFUSALS = {NOT_ALIVE, MEMBER_PROBLEM, EMPTY_DISK}
 
 
 def log(text: str) -> None:
+    """Write a progress message to standard error, with the time of day."""
     sys.stderr.write(f"[{time.strftime('%H:%M:%S')}] {text}\n")
 
 
 def run_playbook(name: str, inventory: Path, **variables: Any) -> Outcome:
+    """Run the named playbook on the lab with these further variables, and return its outcome, also if it fails.
+
+    If it fails without a failed task, ``errors`` has the end of its output. Raises TimeoutExpired after 15 minutes.
+    """
     process = start_playbook(name, inventory, **variables)
     output, errors = process.communicate(timeout=900)
     outcome = parse_output(process.returncode, output)
@@ -70,7 +79,11 @@ def run_playbook(name: str, inventory: Path, **variables: Any) -> Outcome:
 
 
 def start_playbook(name: str, inventory: Path, **variables: Any) -> subprocess.Popen[str]:
-    """Start a run in its own process group, so that all of it can be killed."""
+    """Start the named playbook on the lab with these further variables, and return its process.
+
+    The output is JSON, and goes to a pipe. The playbook has its own process group, so that all its processes can be
+    killed.
+    """
     words = (f"playbooks/{name}.yml", "-e", json.dumps(SITE | variables))
     return subprocess.Popen(
         make_command(LAB, *words, inventory=inventory, long_timeouts=False),
@@ -84,7 +97,7 @@ def start_playbook(name: str, inventory: Path, **variables: Any) -> subprocess.P
 
 
 def _make_inventory() -> Path:
-    """An inventory in which each data plane has address ranges for load balancers."""
+    """Copy the lab's inventory, give each data plane addresses for load balancers, and return the new path."""
 
     def set_addresses(hosts: dict[str, Any]) -> None:
         for variables in hosts["data_plane"]["hosts"].values():
@@ -100,20 +113,27 @@ def _make_inventory() -> Path:
 
 
 def get_verdicts(window: float) -> dict[str, str]:
-    """Context → verdict of context_health_info."""
+    """Return the verdict of the module context_health_info on each context, by the name of the context.
+
+    ``window`` is the seconds for which the module observes the clusters.
+    """
     options = {"contexts": make_contexts(LAB), "window": window, "samples": 5, "probe_image": TOOLS_IMAGE}
     result = call_module("context_health_info", options)
     return {context: str(entry["verdict"]) for context, entry in result.get("verdicts", {}).items()}
 
 
 def get_intact_address() -> str:
-    """The client address of a member in the context that never has a fault."""
+    """Return the client address of the first etcd member, which is in the context that never has a fault."""
     poll(lambda: "etcd-etcd-0" in client_targets(get_endpoints_info(LAB)), timeout=60)
     return client_targets(get_endpoints_info(LAB))["etcd-etcd-0"]
 
 
 def move_leader(context: str) -> str:
-    """Make the member in this context the leader, so that its failure causes an election. Returns the leader."""
+    """Make the etcd member in this context the leader, so that the failure of its cluster causes an election.
+
+    Returns the Pod name of the leader. If the move has not succeeded within a minute, that is another member, or "" if
+    the members did not answer.
+    """
     pod, leader = f"etcd-etcd-{LAB.node(context).index - 1}", ""
 
     def is_leader() -> bool:
@@ -146,7 +166,10 @@ def _query_etcd(endpoints: str, *words: str) -> Any:
 
 
 def list_problems() -> list[str]:
-    """Everything that differs from the state before the first fault."""
+    """Return a text for each way in which the lab differs from its healthy state before the first fault.
+
+    In that state nothing is marked, the etcd and the canary run, and there are no stand-in Services.
+    """
     problems = []
     if marked := {*failover.get_marks(LAB), *list_disabled_contexts()}:
         problems.append(f"{', '.join(sorted(marked))} still marked")
@@ -168,13 +191,13 @@ def _get_member_problem() -> str:
 
 
 def list_disabled_contexts() -> set[str]:
-    """The contexts that are disabled in at least one of the operator's Deployments."""
+    """Return the contexts that are disabled in at least one of the operator's Deployments."""
     arguments = failover.get_disabled_arguments(LAB).values()
     return {name for values in arguments for name in ",".join(values).split(",") if name}
 
 
 def wait_until_healthy(timeout: float = _TIMEOUT) -> list[str]:
-    """Returns the remaining problems."""
+    """Wait at most ``timeout`` seconds until the lab has no problems, and return the problems that remain."""
     shown = list[str]()
 
     def read_problems() -> list[str]:
@@ -191,32 +214,34 @@ def wait_until_healthy(timeout: float = _TIMEOUT) -> list[str]:
 
 
 def list_releases() -> list[dict[str, str]]:
-    """The Helm release of the operator. Empty before the first run of site."""
+    """Return the operator's Helm release as ``helm list`` shows it, or an empty list before the first ``site``."""
     output = failover.run_helm(LAB, "list", "-a", "-o", "json", "--filter", "^kubeblocks$")
     releases: list[dict[str, str]] = json.loads(output)
     return releases
 
 
 def is_release_outdated() -> bool:
-    """Whether the operator's latest Helm revision is not deployed, or has other marks than its Deployments."""
+    """Return whether the operator's latest Helm revision is not deployed, or has other marks than its Deployments."""
     (release,) = list_releases()
     return release["status"] != "deployed" or set(failover.get_release_marks(LAB)) != list_disabled_contexts()
 
 
 @dataclass(frozen=True)
 class ChangeTimes:
-    """Seconds until a change of the canary was ``observed`` (``observedGeneration`` of its Cluster) and ``served`` (its
-    Pod has it). None if that did not happen."""
+    """Hold after how many seconds the operator has observed and served a change of the canary.
 
-    observed: float | None
-    served: float | None
+    A time is None if that did not happen.
+    """
+
+    observed: float | None  # until the observedGeneration of the canary's Cluster was up to date
+    served: float | None  # until the canary's Pod had the change
 
 
 def change_canary(timeout: float) -> ChangeTimes:
-    """Change an annotation of the canary's Pod through its Cluster.
+    """Change an annotation of the canary's Pod through its Cluster, and return how soon the operator reacted.
 
-    The controller of Clusters watches only the control plane, so it can observe changes while the controllers that
-    serve them do not work.
+    Waits at most ``timeout`` seconds. There are two times because the controller of Clusters watches only the control
+    plane, so it can observe changes while the controllers that serve them do not work.
     """
     control, data_plane = Api(LAB.node("control")), Api(LAB.node(INTACT))
     namespace, name = CANARY["namespace"], CANARY["name"]
@@ -240,21 +265,24 @@ def change_canary(timeout: float) -> ChangeTimes:
 
 
 def fail(*context_faults: tuple[str, str, str]) -> None:
+    """Apply faults to the lab, each given as its context, its kind (``how``) and its direction."""
     for context, how, direction in context_faults:
         faults.fail(LAB, faults.Fault(context, how, direction), log)
 
 
 def heal(context: str | None = None) -> None:
+    """Remove the lab's faults in one context, or by default all its faults."""
     faults.heal(LAB, context, log)
 
 
 def remove_tools_image() -> None:
-    """Remove the tools image from containerd of the control plane's node."""
+    """Remove the tools image of KubeBlocks from containerd on the control plane's node."""
     command = [*image_command(containerd_socket(LAB.node("control"))), "rm", "--sync", TOOLS_IMAGE]
     run(command, what="remove the tools image")
 
 
 def restore_tools_image() -> None:
+    """Import the tools image of KubeBlocks again into containerd on the control plane's node."""
     (archive,) = [path for path in archives() if "kubeblocks-tools" in str(path)]
     command = [*image_command(containerd_socket(LAB.node("control"))), "import", "--no-unpack", str(archive)]
     run(command, what="restore the tools image")
@@ -263,7 +291,11 @@ def restore_tools_image() -> None:
 def run_failback(
     inventory: Path, window: float, refusals: list[str] | None = None, timeout: float = _TIMEOUT
 ) -> Outcome:
-    """Run failback, and retry while a returned context recovers. The ids of the refusals are added to ``refusals``."""
+    """Run ``failback``, repeat it while it refuses because a context still recovers, and return the last outcome.
+
+    ``window`` is the value of ``failover_window``, and no run starts after ``timeout`` seconds. For each temporary
+    refusal, a text with its ids is appended to ``refusals``. A failure without any id is repeated too.
+    """
 
     def is_final(outcome: Outcome) -> bool:
         is_temporary = bool(outcome.code) and set(outcome.refusals) <= _TEMPORARY_REFUSALS
@@ -275,7 +307,11 @@ def run_failback(
 
 
 def run_failback_and_repair(inventory: Path, window: float) -> Outcome:
-    """Run failback until all is unmarked. Members without data are repaired as soon as it asks for that."""
+    """Run ``failback`` until it succeeds, and ``repair`` in between if members have lost their data.
+
+    The members in all marked contexts are repaired as soon as ``failback`` asks for that, or when it has failed for
+    four minutes. Returns the outcome of the last playbook.
+    """
     outcome = Outcome(1)
 
     def is_decided() -> bool:
@@ -291,7 +327,11 @@ def run_failback_and_repair(inventory: Path, window: float) -> Outcome:
 
 
 def repair(inventory: Path) -> list[str]:
-    """Repair what a killed run has left. Returns the remaining problems."""
+    """Undo what a killed run of the matrix has left in the lab, and return the problems that remain.
+
+    This heals the faults, restores the control plane's DNS and tools image, removes the marks, and updates the
+    operator's Helm release.
+    """
     heal()
     machine.supervisor(LAB.node("control")).set_running("dns", True)
     restore_tools_image()
@@ -305,7 +345,10 @@ def repair(inventory: Path) -> list[str]:
 
 
 def prepare_lab() -> Path:
-    """Start the lab, or repair an existing one. Creates a new lab if that fails. Returns its inventory."""
+    """Start the lab and install its databases, or repair an existing lab, and return the path of its inventory.
+
+    If the repair fails, the lab is deleted and created again. Exits if a new lab does not become healthy.
+    """
     if load(LAB.name):
         heal()
     lifecycle.up(LAB, log)

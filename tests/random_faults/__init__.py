@@ -1,1 +1,1 @@
-"""A search for lost commits, and for writes that stop for good: make random-faults."""
+"""Search with random faults for lost commits and for writes that stop for good, as ``make random-faults`` does."""

@@ -1,4 +1,4 @@
-"""Breaks a PostgreSQL of plain processes at random, until it has had enough faults or has broken a promise."""
+"""Break a PostgreSQL of plain processes at random, until it has had enough faults or has broken a promise."""
 
 from __future__ import annotations
 
@@ -18,10 +18,16 @@ from random_faults.search import Tally, count_cancelled, play, start_database
 
 
 def describe_conditions(conditions: Conditions) -> str:
+    """Return the conditions of a round that are set as one line, such as ``round_trip 0.04, has_load True``."""
     return ", ".join(f"{name} {value}" for name, value in conditions._asdict().items() if value)
 
 
 def summarize(database: LocalPostgreSQL, tally: Tally) -> str:
+    """Return the report of a search that has found no problem: its faults, rows and times of recovery.
+
+    The report also lists the cancelled commits that were reported as done and are lost. At least one round must have
+    run.
+    """
     cancelled, lost = count_cancelled(database)
     moments = "".join(time.strftime("a commit of %T was cancelled, and is lost\n", time.localtime(at)) for at in lost)
     return (
@@ -36,6 +42,10 @@ def summarize(database: LocalPostgreSQL, tally: Tally) -> str:
 
 
 def main() -> int:
+    """Play rounds of random faults as the command line says, and return the exit code.
+
+    The exit code is 1 if a promise was broken, and the logs then stay in a temporary folder. Otherwise it is 0.
+    """
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--seed", type=int, default=secrets.randbelow(10**6), help="by default a new one")
     parser.add_argument("--faults", type=int, default=100, help="about six in a minute")

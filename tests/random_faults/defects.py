@@ -1,4 +1,4 @@
-"""Known defects that can be put back into the programs of the members, to measure whether the search finds them."""
+"""Put known defects back into the programs of the members, to measure whether the search finds them."""
 
 from __future__ import annotations
 
@@ -11,6 +11,8 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresq
 
 
 class Change(NamedTuple):
+    """Describe the replacement of one piece of source text in a program of the members."""
+
     file: str
     old: str
     new: str
@@ -41,14 +43,21 @@ DEFECTS = {
 
 
 def read_defect(name: str) -> Sequence[Change]:
-    """``name``: one of DEFECTS, or a JSON file with a list of changes, each a list of file, old text and new text."""
+    """Return the changes of source text that make up a defect.
+
+    ``name`` is a key of ``DEFECTS``, or the path of a JSON file with a list of changes. Each change there is a list of
+    the file, the old text and the new text.
+    """
     if name in DEFECTS:
         return DEFECTS[name]
     return [Change(*each) for each in json.loads(Path(name).read_text())]
 
 
 def plant(changes: Sequence[Change]) -> dict[str, str]:
-    """Return the programs of a member with these changes."""
+    """Return the source texts of a member's programs with these changes applied, by their file names.
+
+    No file is written. Raises AssertionError unless the old text of each change occurs exactly once.
+    """
     programs = dict(read_programs())
     for change in changes:
         assert programs[change.file].count(change.old) == 1, f"a change does not fit {change.file}"

@@ -1,4 +1,4 @@
-"""The faults that the search chooses from, and the events that can set one off."""
+"""Define the faults that the search chooses from, and the events that can set a fault off."""
 
 from __future__ import annotations
 
@@ -17,36 +17,39 @@ from helpers.local_postgresql import LocalCluster, LocalPostgreSQL
 
 
 class Target(NamedTuple):
-    """A fault hits the cluster ``one``. Some also need ``other``."""
+    """Name the cluster that a fault hits, and a second cluster for the faults that need two."""
 
     database: LocalPostgreSQL
-    one: LocalCluster
-    other: LocalCluster
+    one: LocalCluster  # the cluster that the fault hits
+    other: LocalCluster  # for example the other end of a connection that is cut
 
     @property
     def rest(self) -> faults.Pods:
+        """Return the Pods of the database that are not in the cluster which the fault hits."""
         return faults.list_other_pods(self.database, self.one)
 
     @property
     def peers(self) -> faults.Pods:
+        """Return the Pods of the two PostgreSQL members outside the cluster which the fault hits."""
         return [each.member for each in self.database.clusters if each is not self.one]
 
 
 class Harm(Enum):
-    """What is not sound while a fault lasts."""
+    """Name the part of the database that cannot be expected to work while a fault lasts."""
 
-    NOTHING = auto()  # it is over at once
+    NOTHING = auto()  # the fault is over at once
     CLUSTER = auto()
-    CONTAINER = auto()  # as CLUSTER, and only one such fault fits a member at a time
-    LINK = auto()  # between the two clusters
+    CONTAINER = auto()  # like CLUSTER, but a member can only have one such fault at a time
+    LINK = auto()  # the connection between the two clusters of the Target
     EVERYTHING = auto()
 
 
 class Kind(NamedTuple):
-    """``weight``: how often it is chosen, compared with the others. ``cause``: returns a context if the fault lasts."""
+    """Describe one kind of fault: how often it is chosen, what it harms, and how it is caused."""
 
-    weight: int
+    weight: int  # how often this kind is chosen, compared with the others
     harm: Harm
+    # Causes a fault that is over at once and returns None, or returns a context manager in which the fault lasts.
     cause: Callable[[Target], AbstractContextManager[None] | None]
 
 
@@ -113,22 +116,24 @@ KINDS = {
     WIPE: Kind(2, Harm.NOTHING, lambda t: faults.wipe_disk(t.one.member)),
     RESTORE: Kind(1, Harm.NOTHING, lambda t: faults.restore_etcd(t.database)),
 }
-# Kinds with the same effect. A round gets the effect first, or those that few kinds have would be rare.
+# Each group has the kinds with the same effect. A round first draws an effect and then one of its kinds, because the
+# effects that only few kinds have would be rare otherwise.
 RESTARTING = ("stop its Pod", "cut its power", "kill its Patroni", "kill its PostgreSQL", "kill one of its backends")
 CUTTING = ("cut it off", "drop what it sends", "freeze it", "stop its Pod", "cut its power")
 NOT_SENDING = ("close its WAL port", "freeze its PostgreSQL", "freeze its WAL senders")
-UNWATCHING = ("freeze its guard and its Patroni", "freeze its Patroni", "cut it from etcd")  # its server goes on
+UNWATCHING = ("freeze its guard and its Patroni", "freeze its Patroni", "cut it from etcd")  # PostgreSQL goes on
 NOT_RECEIVING = ("close all WAL ports to it",)
 NOT_FOLLOWING = ("freeze its Patroni", "cut it from etcd")  # a replica does not learn who has the key
 NOT_REPLAYING = ("freeze its replay",)
 NOT_WRITING = ("let its disk hang",)
 BLACKOUT = ("cut the power of all",)
-# Only one volume may be lost at a time, and a restore needs all members of etcd. So these two can only be first.
+# Only one volume may be lost at a time, and a restore needs all members of etcd. So these two faults can only
+# be the first of a round.
 ANY = tuple(name for name in KINDS if name not in (WIPE, RESTORE))
 VOTE, ELECTION, PROMOTION, FIRST_WAL = "a vote", "an election", "a promotion", "the first WAL of a new timeline"
 REWIND, REWOUND, COPY, COPIED = "a rewind", "the end of a rewind", "a copy", "the end of a copy"
 OF_ELECTIONS = (VOTE, ELECTION, PROMOTION, FIRST_WAL)
-# Event → a pattern for what a member then writes to its log.
+# Event → a regular expression for what a member then writes to its log. {} stands for a new timeline.
 EVENTS = {
     VOTE: "guard: voting for",
     ELECTION: "guard: elected for",

@@ -1,4 +1,7 @@
-"""Draws the rounds of a search from a seed. Pure functions: a seed repeats them, but not what the members do."""
+"""Draw the rounds of a search from a seed.
+
+The functions are pure. The same seed gives the same rounds, but the members can react differently to them.
+"""
 
 from __future__ import annotations
 
@@ -10,23 +13,23 @@ from random_faults import kinds
 from random_faults.kinds import KINDS, Harm
 
 T = TypeVar("T")
-Effect = Sequence[str]  # the kinds that have it
+Effect = Sequence[str]  # the names of the kinds of faults that have the same effect
 _ROUNDS_PER_MIXTURE = 4
-_FOR_GOOD = 0.0
-_HANDICAP_SECONDS = 16.0  # at most. Some primaries are only given up after ten
+_FOR_GOOD = 0.0  # as the duration of a fault: until the round ends
+_HANDICAP_SECONDS = 16.0  # the longest handicap of a replica. Some primaries are only given up after ten seconds
 _LAGGARD, _OTHER_REPLICA = 1, 2
-_MOST_ELECTIONS = 3  # that are disturbed in a round
+_MOST_ELECTIONS = 3  # the most elections that one round disturbs
 
 
 class _Moment(NamedTuple):
-    """``cluster``: see ``Fault``. ``deposes``: if that member fails then, an election is still to come."""
+    """Name an event at which a fault begins, and the cluster that the fault hits then."""
 
     event: str
-    cluster: int
-    deposes: bool = False
+    cluster: int  # a number as in ``Fault``
+    deposes: bool = False  # whether an election is still to come if that member fails at this event
 
 
-# These are decks, in which each card is as often as it is to be dealt.
+# These sequences are dealt like decks of cards. An entry that should be drawn more often occurs several times.
 _DEPOSING: Sequence[Effect] = (
     *(4 * [kinds.CUTTING]),
     *(2 * [kinds.RESTARTING, kinds.NOT_WRITING, kinds.UNWATCHING]),
@@ -45,48 +48,54 @@ _IN_REWINDS = (_Moment(kinds.REWIND, 0), _Moment(kinds.REWIND, 1), _Moment(kinds
 
 
 class Fault(NamedTuple):
-    """``one`` and ``other`` are clusters. Without an event, 0 is where the primary was at first.
+    """Describe one planned fault of a round: its kind, its clusters, when it begins and how long it lasts.
 
-    With one, 0 is where that has happened, and 1 is its partner: the voter of a winner, or the primary of a replica.
+    ``one`` and ``other`` are numbers of clusters. Without an event, 0 is the cluster that had the primary at the
+    beginning of the round. With an event, 0 is the cluster in which the event has happened, and 1 is its partner: the
+    voter of a winner, or the primary of a replica.
     """
 
     kind: str
     one: int
     other: int
-    event: str = ""  # which sets it off. Without one, the fault before it does
-    delay: float = 0  # seconds after that
-    seconds: float = _FOR_GOOD  # for which it lasts. By default until the round ends
-    until: str = ""  # an event that ends it sooner
-    relieves: bool = False  # the faults before it end when it has begun
+    event: str = ""  # the event that sets the fault off. Without an event, the fault follows the previous one
+    delay: float = 0  # the seconds between that moment and the fault
+    seconds: float = _FOR_GOOD  # how long the fault lasts. By default it lasts until the round ends
+    until: str = ""  # an event that ends the fault sooner
+    relieves: bool = False  # whether the earlier faults end when this fault has begun
 
 
 class Conditions(NamedTuple):
-    """What the world is like during a round."""
+    """Describe the network, the load and the state of the WAL during a round."""
 
     round_trip: float = 0  # seconds between any two clusters
-    rate: str = ""  # of the links to the members, if they are slow
-    has_laggard: bool = False  # the link to the first replica is much slower
+    rate: str = ""  # the bandwidth of the connections to the members, such as "8mbit", or "" for no limit
+    has_laggard: bool = False  # the connection to the first replica is much slower
     segment_megabytes: int = 0  # how full the present segment of the WAL is made
-    bulk_megabytes: int = 0  # that a client writes while the faults begin
-    has_savepoints: bool = False  # a long transaction with many of them is open
-    has_checkpoint: bool = False  # all members have just made one
+    bulk_megabytes: int = 0  # how much a client writes while the faults begin
+    has_savepoints: bool = False  # a long transaction with many savepoints is open
+    has_checkpoint: bool = False  # all members have just made a checkpoint
     has_load: bool = False  # pgbench runs
 
 
 class Round(NamedTuple):
+    """Describe one round of the search: its conditions, and its faults in their order."""
+
     conditions: Conditions
     faults: tuple[Fault, ...]
-    seconds: float  # for which all faults last together, if they leave no two members sound
+    seconds: float  # how long all faults last together, if they leave no two members that can work
 
 
 def has_backups(seed: int) -> bool:
+    """Return whether the search with this seed runs a PostgreSQL with backups, which every even seed does."""
     return seed % 2 == 0
 
 
 def draw_rounds(seed: int) -> Iterator[Round]:
-    """Yield rounds without end. A few at a time share a mixture, in which some kinds and conditions are frequent.
+    """Yield the random rounds of this seed, without end.
 
-    A defect that needs three things at once is met sooner so than if all were equally likely in each round.
+    Four rounds at a time share a mixture, in which some kinds of faults and some conditions are frequent. A defect that
+    needs three things at once is met sooner this way than if all were equally likely in each round.
     """
     generator = random.Random(seed)  # noqa: S311 - not for cryptography
     dealer = _Dealer(generator)
@@ -113,13 +122,19 @@ def _draw_conditions(generator: random.Random, shares: dict[str, float]) -> Cond
 
 
 def _deal(generator: random.Random, deck: Sequence[T]) -> Iterator[T]:
-    """Yield all cards in a random order, again and again. Unlike with dice, none stays away for long."""
+    """Yield all entries of the deck in a random order, again and again.
+
+    Unlike with independent draws, no entry stays away for long.
+    """
     while True:
         yield from generator.sample(deck, len(deck))
 
 
 class _Dealer:
-    """Deals the effects of faults and their events from decks. ``weights``: of the kinds that have the same effect."""
+    """Draw the faults of each round, with their effects and events dealt from shuffled decks.
+
+    ``weights`` says how often each kind of fault is chosen among the kinds that have the same effect.
+    """
 
     def __init__(self, generator: random.Random) -> None:
         self.weights: Mapping[str, float] = {}
@@ -142,7 +157,7 @@ class _Dealer:
         yield self._draw_at(_Moment(kinds.COPIED, 0), next(self._at_events))
 
     def _handicap_replicas(self) -> Iterator[Fault]:
-        """Make the replicas differ, because only then is an election hard."""
+        """Yield faults that make the two replicas differ, because only then is an election hard."""
         both = [_LAGGARD, _OTHER_REPLICA]
         if self._happens(0.03):
             yield Fault(kinds.RESTORE, 0, 1)
@@ -159,7 +174,8 @@ class _Dealer:
     def _depose_primary(self) -> Iterator[Fault]:
         effect = next(self._deposing)
         yield self._draw(effect, [0], [_FOR_GOOD, _FOR_GOOD, 8] if effect is kinds.CUTTING else [_FOR_GOOD])
-        # No commit may depend on who has the key. Without this, a server that goes on would stay for twenty seconds.
+        # No commit may depend on who has the leader key, so a replica can be given it. Without that, a primary whose
+        # server still runs would only be replaced after twenty seconds.
         if effect is kinds.UNWATCHING or self._happens(0.4):
             yield self._draw([kinds.GIVE_KEY], [_LAGGARD, _OTHER_REPLICA])._replace(delay=0)
 

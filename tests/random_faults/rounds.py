@@ -1,4 +1,4 @@
-"""Plays one round: sets its conditions, and causes its faults at their moments."""
+"""Play one round of the search: set its conditions, and cause each of its faults at the planned moment."""
 
 from __future__ import annotations
 
@@ -25,8 +25,10 @@ from random_faults.kinds import EVENTS, KINDS, NOT_WRITING, OF_ELECTIONS, RESTOR
 from random_faults.plan import Conditions, Fault
 
 Offsets = dict[LocalCluster, int]  # the sizes of the logs of the members
-_EVENT_SECONDS = 20.0  # for which a fault waits for its event, at most. Without it, no more faults follow in that round
-_SLOW_SECONDS = 8.0  # of any waiting, after which slow links are made fast: nothing promises a time for a backlog
+# How long a fault waits for its event at most. If the event does not come, no more faults follow in that round.
+_EVENT_SECONDS = 20.0
+# After any wait of this length, the slow connections are made fast, because nothing promises a time for a backlog.
+_SLOW_SECONDS = 8.0
 _LAGGARD_RATE = "2mbit"
 
 
@@ -34,7 +36,11 @@ _LAGGARD_RATE = "2mbit"
 def under_conditions(
     database: LocalPostgreSQL, clusters: Sequence[LocalCluster], conditions: Conditions
 ) -> Iterator[ExitStack]:
-    """``clusters``: all of them, the primary's first. Closing the result makes the slow links fast again."""
+    """Put the database under the conditions of a round while the block runs, such as slow networks or a load.
+
+    ``clusters`` has all clusters, with that of the primary first. Yields an ExitStack, which can be closed early to
+    make the slow connections fast again.
+    """
     primary = clusters[0]
     with ExitStack() as stack:
         if conditions.has_savepoints:
@@ -60,38 +66,46 @@ def under_conditions(
 
 
 def _end_savepoints(primary: LocalCluster) -> None:
-    with suppress(AssertionError, ApiError):  # it has ended with its server
+    with suppress(AssertionError, ApiError):  # the transaction has ended with its server
         clients.end_savepoints(primary)
 
 
 def _is_whole(cluster: LocalCluster) -> bool:
-    """Ask its files, and not its guard, which is on trial."""
+    """Return whether the member in this cluster has complete data, and is not being copied or rewound.
+
+    The answer comes from the member's files and not from its guard, because the guard is what is being tested.
+    """
     data = cluster.member.find_volume("data") / DATA.parent.name / DATA.name
     if not data.exists() or (data / "backup_label").exists():
         return False
     try:
         return bool(re.search(r"Backup start location: +0/0\n", cluster.run("pg_controldata", str(DATA))))
-    except (AssertionError, ApiError):  # its container restarts
+    except (AssertionError, ApiError):  # the member's container is restarting
         return True
 
 
 @dataclass
 class Caused:
-    """A fault that has hit."""
+    """Hold a fault that has been caused, with its target and the signals that end it."""
 
     fault: Fault
     target: Target
-    is_ending: threading.Event = field(default_factory=threading.Event)
-    is_over: threading.Event = field(default_factory=threading.Event)
+    is_ending: threading.Event = field(default_factory=threading.Event)  # set to ask the fault's thread to end it
+    is_over: threading.Event = field(default_factory=threading.Event)  # set by that thread when the fault has ended
 
     @property
     def is_brief(self) -> bool:
+        """Return whether the fault has a duration of its own, instead of lasting until the round ends."""
         return bool(self.fault.seconds)
 
 
 class Faults:
-    """The faults of one round. Each has a thread, because one can block another: a disk that hangs does not let a
-    process end. ``links``: from ``under_conditions``."""
+    """Cause and end the faults of one round.
+
+    Each fault has a thread, because one fault can block another: a disk that hangs does not let a process end.
+    ``clusters`` has that of the primary first, ``timeline`` is the primary's timeline before the round, and ``links``
+    is what ``under_conditions`` yields.
+    """
 
     def __init__(
         self, database: LocalPostgreSQL, clusters: Sequence[LocalCluster], timeline: int, links: ExitStack
@@ -105,7 +119,11 @@ class Faults:
         self._threads: list[Future[None]] = []
 
     def cause_all(self, plan: Sequence[Fault]) -> None:
-        """Return when the last one has begun or its event has not come, and those with a time of their own are over."""
+        """Cause the planned faults in their order, each after its event and its delay.
+
+        If an event does not come, the remaining faults are left out. The call then waits up to 20 seconds for each
+        fault that has a duration of its own. The other faults can last until ``close``.
+        """
         offsets = self._measure_logs()
         for fault in plan:
             order = self._clusters
@@ -140,7 +158,7 @@ class Faults:
         return {each: log.stat().st_size for each, log in self._logs.items()}
 
     def _find_event(self, event: str, offsets: Offsets) -> LocalCluster | None:
-        """Return where this event has happened since the logs had these sizes."""
+        """Return the cluster in which this event has been logged since the logs had these sizes, or None."""
         line = re.compile(EVENTS[event].format(self._new_timelines).encode())
         for cluster, path in self._logs.items():
             with path.open("rb") as log:
@@ -158,7 +176,8 @@ class Faults:
             self._limit_slowness(began)
             if any(each.is_brief for each in lasting) and not is_over:
                 continue
-            # An election needs two members, and a rewind or a copy needs the one that was lost.
+            # End the oldest fault if it prevents the event: an election needs two members, and the member that was lost
+            # must be back before it can be rewound or copied.
             if lasting and (not self._can_elect() or (is_over and event not in OF_ELECTIONS)):
                 lasting[0].is_ending.set()
                 lasting[0].is_over.wait(5)
@@ -168,12 +187,12 @@ class Faults:
         return place
 
     def _limit_slowness(self, began: float) -> None:
-        """Make the slow links fast if the waiting that began at this time has lasted long."""
+        """Make the slow connections fast if the wait that began at this time has lasted too long."""
         if time.time() - began > _SLOW_SECONDS:
             self._links.close()
 
     def _is_event_over(self, event: str) -> bool:
-        """Check whether all members that could still cause this event are serving."""
+        """Return whether all members that could still cause this event are serving, so that it will not come."""
         is_election = event in OF_ELECTIONS
         members = {each for pair in self._list_sound_pairs() for each in pair} if is_election else self._clusters
         return all(each.is_serving() for each in members)
@@ -228,7 +247,11 @@ class Faults:
         return [each for each in self.caused if KINDS[each.fault.kind].harm in harms and not each.is_over.is_set()]
 
     def require_writes(self) -> bool:
-        """Fail unless two members that no fault touches take writes. Return False if there are no such two."""
+        """Wait until a write succeeds in a cluster that no fault touches, if two such clusters reach each other.
+
+        Returns True after such a write. Returns False if there is no such pair of clusters, or none in which both
+        members have complete data. Raises AssertionError if there is no write within ``RETURN_SECONDS``.
+        """
         sound = {each for pair in self._list_sound_pairs() for each in pair}
         began = time.time()
 
@@ -236,7 +259,7 @@ class Faults:
             return any(row.address == LOCAL and row.began > began for row in self._database.read_rows(sound, 30))
 
         while sound and not poll(has_written, timeout=3):
-            if not self._can_elect():  # a copy or a rewind has lost its source, or is slow
+            if not self._can_elect():  # the copying or rewinding of a member has lost its source, or is slow
                 return False
             self._limit_slowness(began)
             names = sorted(each.context for each in sound)
@@ -244,7 +267,7 @@ class Faults:
         return bool(sound)
 
     def _list_sound_pairs(self) -> list[tuple[LocalCluster, LocalCluster]]:
-        """Return the clusters that no fault touches now, and that reach each other."""
+        """Return the pairs of clusters that no fault touches now, and that reach each other."""
         if self._list_lasting(Harm.EVERYTHING):
             return []
         broken = [each.target.one for each in self._list_lasting(Harm.CLUSTER, Harm.CONTAINER)]
@@ -253,11 +276,11 @@ class Faults:
         return [pair for pair in combinations(sound, 2) if {*pair} not in links]
 
     def _can_elect(self) -> bool:
-        """Check whether there is a sound pair of which both members have whole data."""
+        """Return whether two members with complete data are untouched by faults and reach each other."""
         return any(all(map(_is_whole, pair)) for pair in self._list_sound_pairs())
 
     def close(self) -> None:
-        """End all faults."""
+        """End all faults, wait for their threads, and raise the error of a thread that has failed."""
         for each in self.caused:
             each.is_ending.set()
         self._pool.shutdown()

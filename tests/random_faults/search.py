@@ -1,4 +1,4 @@
-"""Plays rounds of faults on a PostgreSQL of plain processes, and checks its promises during and after each."""
+"""Play rounds of faults on a PostgreSQL of plain processes, and check its promises during and after each."""
 
 from __future__ import annotations
 
@@ -27,14 +27,14 @@ from random_faults.kinds import RESTORE
 from random_faults.plan import Round
 from random_faults.rounds import Faults, under_conditions
 
-_HONEST_SECONDS = 25  # without a commit, after which nothing may call the database writable
+_HONEST_SECONDS = 25  # after this long without a commit, nothing may report the database as writable
 
 
 @dataclass
 class Tally:
-    """What a search has done so far."""
+    """Count the faults, rounds and times of recovery that a search has had so far."""
 
-    kinds: Counter[str] = field(default_factory=Counter)
+    kinds: Counter[str] = field(default_factory=Counter)  # how often each kind of fault was caused
     set_off: int = 0  # the faults that an event has set off
     recoveries: list[float] = field(default_factory=list)  # for each round, seconds from its end until all wrote
     survived: int = 0  # the rounds in which two sound members had to write while the faults lasted
@@ -42,7 +42,11 @@ class Tally:
 
 @contextmanager
 def start_database(folder: Path, programs: Mapping[str, str], *, has_backups: bool) -> Iterator[LocalPostgreSQL]:
-    """Start one whose members run these programs. Its disks can hang and lose power, and some clients have timeouts."""
+    """Run a PostgreSQL of plain processes for the block, and yield it when it is healthy.
+
+    Its members run ``programs``, which has their source texts by file name. Its disks can hang and lose power, and some
+    of its clients cancel slow commits. With ``has_backups``, it archives to a store.
+    """
     options = {
         "storage_class": DEVICE,
         "storage": "2Gi",
@@ -60,7 +64,11 @@ def start_database(folder: Path, programs: Mapping[str, str], *, has_backups: bo
 
 
 def play(database: LocalPostgreSQL, plan: Round, tally: Tally) -> None:
-    """Play a round on a database that works. Raises AssertionError if it breaks a promise."""
+    """Play one round of faults on a healthy PostgreSQL, check its promises, and add the round to the tally.
+
+    Raises AssertionError if writes do not go on or return in time, if an acknowledged row is lost, if a member needs a
+    repair, or if ``status`` or the metrics wrongly report the database as writable.
+    """
     clusters = database.await_healthy()
     if any(each.kind == RESTORE for each in plan.faults):
         faults.back_up_etcd(database)
@@ -85,7 +93,7 @@ def play(database: LocalPostgreSQL, plan: Round, tally: Tally) -> None:
 
 @contextmanager
 def _watching_reports(database: LocalPostgreSQL) -> Iterator[None]:
-    """Fail at the end if status or the metrics have called the database writable long after its last commit."""
+    """Fail after the block if ``status`` or the metrics called the database writable long after its last commit."""
     is_over = threading.Event()
     lies = list[str]()
     last_commit = time.time()
@@ -114,10 +122,10 @@ def _watching_reports(database: LocalPostgreSQL) -> Iterator[None]:
 
 
 def _list_claims(database: LocalPostgreSQL) -> set[str]:
-    """Return who says that the database can write."""
+    """Return the names of the sources that report the database as writable: ``status``, or a member's metrics."""
     claims, samples = set(), []
     for cluster in database.clusters:
-        with suppress(AssertionError, ApiError):  # it is stopped, or frozen
+        with suppress(AssertionError, ApiError):  # the member is stopped or frozen
             if read_metrics(cluster)["writable"]:
                 claims.add(f"the metrics in {cluster.context}")
         with suppress(ApiError):
@@ -128,9 +136,10 @@ def _list_claims(database: LocalPostgreSQL) -> set[str]:
 
 
 def _check_members(database: LocalPostgreSQL) -> None:
-    """Fail unless each member comes back by itself with each acknowledged row.
+    """Fail unless each member becomes healthy again by itself, and has each acknowledged row.
 
-    If one does not come back, the rows are checked after a repair, because a lost one would be the worse finding.
+    If a member does not come back, the rows are still checked after a repair, because a lost row would be the worse
+    result.
     """
     try:
         members = database.await_healthy(timeout=RETURN_SECONDS)
@@ -145,7 +154,11 @@ def _check_members(database: LocalPostgreSQL) -> None:
 
 
 def _try_repair(database: LocalPostgreSQL, accepted: Sequence[str]) -> list[str]:
-    """Return what repair asks a person to accept. Nobody misses a row yet, so the search does that."""
+    """Run a repair with these accepted risks, and return the further risks that it asks for, or none if it worked.
+
+    A person would have to accept these risks. The search accepts them itself, because no row is known to be missing
+    yet.
+    """
     try:
         repair(database, *accepted)
     except ModuleError as refusal:
@@ -156,7 +169,10 @@ def _try_repair(database: LocalPostgreSQL, accepted: Sequence[str]) -> list[str]
 
 
 def count_cancelled(database: LocalPostgreSQL) -> tuple[int, list[float]]:
-    """Return how many commits were cancelled and still reported as done, and when those began that are lost."""
+    """Return how many commits were cancelled and still reported as done, and when the lost ones of them began.
+
+    The times are sorted, and are seconds since the epoch.
+    """
     logs = "".join(each.writer.containers["writer"].log.read_text() for each in database.clusters)
     began = dict(re.findall(rf"(?m)^{CANCELLED}(\w+) (\S+)$", logs))
     lost = {*began} - {*database.await_healthy()[0].query(LIST_KEYS).split()}

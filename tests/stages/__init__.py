@@ -1,1 +1,4 @@
-"""Runs the tests of ``make test``, ``make ci`` and ``make longer``. CONTRIBUTING.md says what each of them has."""
+"""Run the tests of ``make test``, ``make ci`` and ``make longer``.
+
+CONTRIBUTING.md says which tests each of these commands has.
+"""

@@ -1,4 +1,4 @@
-"""Runs the stages of make test, make ci or make longer, each to its end, and lists all failures last."""
+"""Run the stages of make test, make ci or make longer, each to its end, and list all failures last."""
 
 from __future__ import annotations
 
@@ -32,7 +32,10 @@ def select(stages: Sequence[Stage], names: Sequence[str]) -> list[Stage]:
 
 
 def build(run: Run, *options: str, beside: Sequence[Stage] = ()) -> bool:
-    """Build programs and images, while other stages run, and return whether the build has worked."""
+    """Run ``lab build`` with these options as a stage, and return whether it has succeeded.
+
+    The stages in ``beside`` run at the same time. Raises LabError if the user is not root.
+    """
     require_root()
     stage = suites.make_build(*options)
     run.run_stages([stage, *beside], 1 + len(beside))
@@ -40,6 +43,11 @@ def build(run: Run, *options: str, beside: Sequence[Stage] = ()) -> bool:
 
 
 def run_test(run: Run, names: Sequence[str]) -> None:
+    """Run the named stages of ``make test``, or all of them if there are no names.
+
+    The linters and unit tests run beside the build. The stages that need the built programs only run if the build
+    succeeds.
+    """
     of_code, of_programs = select(suites.TEST_OF_CODE, names), select(suites.TEST_OF_PROGRAMS, names)
     if not of_programs:
         run.run_stages(of_code, AT_ONCE)
@@ -48,13 +56,20 @@ def run_test(run: Run, names: Sequence[str]) -> None:
 
 
 def run_ci(run: Run, names: Sequence[str]) -> None:
+    """Run the named stages of ``make ci``, or all of them if there are no names.
+
+    The lab is built first, unless only background stages are chosen. No stage runs if that build fails.
+    """
     stages = select(suites.CI, names)
     if all(stage.in_background for stage in stages) or build(run):
         run.run_stages(stages, AT_ONCE)
 
 
 def run_longer(run: Run, names: Sequence[str], minutes: float) -> None:
-    """Run the named stories, or else the oldest ones, as far as they fit into the minutes."""
+    """Build the lab and run the named stories, or else all stories, as far as they fit into the minutes.
+
+    Without names, outdated stories and those that passed longest ago are chosen first. Exits if no story fits.
+    """
     known = passes.read_passes()
     candidates = names or passes.sort_oldest_first(known, passes.list_outdated(known))
     chosen = passes.choose_stories(candidates, known, suites.SOLITARY_STORIES, minutes, AT_ONCE)
@@ -73,7 +88,11 @@ def run_longer(run: Run, names: Sequence[str], minutes: float) -> None:
 
 
 def make_recorder() -> Callable[[Result], None]:
-    """Return a function that writes each story that has passed into the table, if it has run on one known commit."""
+    """Return a function that takes the result of a stage, and enters a story that has passed in the table.
+
+    The table is in docs/reference/stories.md. A story is only entered if the checkout is clean and on the same commit
+    both now and when the story ends.
+    """
     commit, lock = passes.find_clean_commit(), threading.Lock()
 
     def record(result: Result) -> None:
@@ -89,6 +108,7 @@ def make_recorder() -> Callable[[Result], None]:
 
 
 def parse_options() -> argparse.Namespace:
+    """Return the options of the command line, or exit if it names a stage that the suite does not have."""
     parser = argparse.ArgumentParser(prog="make", description=__doc__)
     parser.add_argument("suite", choices=NAMES)
     parser.add_argument("names", nargs="*", metavar="NAME", help="run only these stages or stories")
@@ -102,11 +122,15 @@ def parse_options() -> argparse.Namespace:
 
 
 def main() -> int:
+    """Run or list the stages of the suite that the command line names, and return the exit code.
+
+    A run ends with a summary. The exit code is 1 if a stage has failed, and 0 otherwise.
+    """
     options = parse_options()
     if options.list:
         print(json.dumps(NAMES[options.suite]))
         return 0
-    reports = cache_root() / "reports" / options.suite  # outlives this checkout
+    reports = cache_root() / "reports" / options.suite  # in the cache, so that the reports outlive this checkout
     run = Run(reports, options.minutes, make_recorder()) if options.suite == "longer" else Run(reports, options.minutes)
     for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
         signal.signal(number, run.interrupt)

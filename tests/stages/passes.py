@@ -1,4 +1,4 @@
-"""Reads and writes the table that says when each story has last passed."""
+"""Read and write the table that says when each story has last passed, and choose the stories to run."""
 
 from __future__ import annotations
 
@@ -19,41 +19,46 @@ _ROW = re.compile(r"^\| `(\w+)` \| (\w*) ?\| ([\d-]*) ?\| (\d*) ?\|$", re.MULTIL
 
 @dataclass(frozen=True)
 class Pass:
-    """The last run of a story that has passed. ``date`` is like 2026-12-31. All is empty if the story never has."""
+    """Describe the last run in which a story has passed.
+
+    All fields are empty or 0 if the story has never passed.
+    """
 
     commit: str = ""
-    date: str = ""
+    date: str = ""  # such as 2026-12-31
     minutes: int = 0
 
     @property
     def expected_minutes(self) -> float:
+        """Return how many minutes the story is expected to take: as many as last time, or 30 if it has never passed."""
         return self.minutes or _UNKNOWN_MINUTES
 
 
 def read_passes(root: Path = ROOT) -> dict[str, Pass]:
-    """Return the rows of the table, by the names of their stories."""
+    """Return the last pass of each story from the table in docs/reference/stories.md, by the story's name."""
     rows = _ROW.findall((root / PAGE).read_text())
     return {name: Pass(commit, date, int(minutes or 0)) for name, commit, date, minutes in rows}
 
 
 def write_pass(name: str, last: Pass, root: Path = ROOT) -> None:
-    """Replace the row of one story."""
+    """Replace the row of the named story in the table in docs/reference/stories.md, if it has a row."""
     row = f"| `{name}` | {last.commit} | {last.date} | {last.minutes} |"
     page = root / PAGE
     page.write_text(_ROW.sub(lambda old: row if old[1] == name else old[0], page.read_text()))
 
 
 def find_clean_commit(root: Path = ROOT) -> str:
-    """Return the commit of the checkout, or an empty string if any file but the table differs from that commit."""
+    """Return the abbreviated commit of the checkout, or "" if any file but the table of stories differs from it."""
     changes = _run_git(root, "status", "--porcelain", "--", ".", f":!{PAGE}")
     commit = _run_git(root, "rev-parse", "--short=10", "HEAD")
     return "" if changes.stdout or commit.returncode else commit.stdout.strip()
 
 
 def list_outdated(passes: Mapping[str, Pass], root: Path = ROOT) -> list[str]:
-    """Return the stories that have not passed with the product as it is in the checkout.
+    """Return the names of the stories that have not passed with the product as it is in the checkout.
 
-    A commit that git does not know, as in a shallow clone, counts as another product.
+    The product is the files in ``PRODUCT``. A commit that git does not know, as in a shallow clone, counts as another
+    product.
     """
     commits = {last.commit for last in passes.values() if last.commit}
     current = {each for each in commits if _run_git(root, "diff", "--quiet", each, "--", *PRODUCT).returncode == 0}
@@ -61,16 +66,20 @@ def list_outdated(passes: Mapping[str, Pass], root: Path = ROOT) -> list[str]:
 
 
 def sort_oldest_first(passes: Mapping[str, Pass], outdated: Collection[str]) -> list[str]:
-    """Return the names of all stories. Of those of one day, the longest come first, so that two lanes end together."""
+    """Return the names of all stories, with the outdated ones first, and then by the date of their last pass.
+
+    Among the stories of one date the longest come first, so that two stories that run side by side end at about the
+    same time.
+    """
     return sorted(passes, key=lambda name: (name not in outdated, passes[name].date, -passes[name].minutes))
 
 
 def choose_stories(
     names: Sequence[str], passes: Mapping[str, Pass], solitary: Collection[str], minutes: float, lanes: int
 ) -> list[str]:
-    """Return those of ``names`` that fit into ``minutes`` on this number of lanes. Earlier names get their time first.
+    """Return those of the named stories that fit into ``minutes`` if ``lanes`` stories run at the same time.
 
-    A solitary story takes all lanes.
+    Earlier names get their time first. A story in ``solitary`` runs alone, so it takes all lanes.
     """
     chosen, ends = list[str](), [0.0] * lanes
     for name in names:

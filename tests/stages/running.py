@@ -1,4 +1,4 @@
-"""Runs stages side by side, shows how far they are, and sums up their results."""
+"""Run stages side by side, show how far they are, and sum up their results."""
 
 from __future__ import annotations
 
@@ -32,41 +32,39 @@ _PROGRESS = re.compile(r"\[ *(\d+%)\]|^\[ *[\d.]+ s\] (.*)", re.MULTILINE)
 
 @dataclass(frozen=True)
 class Command:
+    """Describe one command of a stage, with the folder in which it runs."""
+
     words: Sequence[str]
     folder: Path = ROOT
 
 
 @dataclass(frozen=True)
 class Stage:
-    """Commands that run one after the other, also after one of them has failed.
-
-    ``nice`` is the priority of all its processes together. A stage ``in_background`` has no lab, and does not wait
-    for its turn. A stage is left out if fewer than ``minutes_needed`` are left when its turn comes. With 0 it always
-    runs.
-    """
+    """Describe a stage: commands that run one after the other, also after one of them has failed."""
 
     name: str
     commands: Sequence[Command]
-    nice: int = 0
-    in_background: bool = False
+    nice: int = 0  # the nice value of all processes of the stage together
+    in_background: bool = False  # such a stage has no lab, and starts without waiting for other stages
+    # The stage is left out if fewer minutes than these are left when it is due. With 0, it always runs.
     minutes_needed: float = 0
 
 
 @dataclass
 class Result:
-    """``tests`` counts the tests of pytest by their outcome: passed, failed or skipped."""
+    """Hold the duration, the numbers of tests and the failures of one stage."""
 
     name: str
     seconds: float = 0.0
-    tests: Counter[str] = field(default_factory=Counter)
+    tests: Counter[str] = field(default_factory=Counter)  # pytest's tests by their outcome: passed, failed or skipped
     failures: list[str] = field(default_factory=list)
 
 
 class Run:
-    """One run of several stages.
+    """Run stages, and collect their ``results`` and the names of the stages that were ``left_out``.
 
-    ``reports`` is the folder for their output, ``minutes`` the time limit of the whole run, and ``on_result`` gets
-    the result of each stage as soon as that has ended.
+    ``reports`` is the folder for the output of the stages. ``minutes`` is the time limit of the whole run, which leaves
+    stages out but stops none. ``on_result`` gets the result of each stage as soon as that stage has ended.
     """
 
     def __init__(
@@ -76,17 +74,22 @@ class Run:
         self.left_out: list[str] = []
         self._reports, self._limit, self._on_result = reports, minutes, on_result
         self._began = time.monotonic()
-        self._logs: dict[str, Path] = {}  # of the stages that are running
+        self._logs: dict[str, Path] = {}  # the log of each stage that is running
         self._sessions = set[int]()
         self._is_interrupted = False
         reports.mkdir(parents=True, exist_ok=True)
 
     @property
     def minutes(self) -> float:
+        """Return the minutes that have passed since this run began."""
         return (time.monotonic() - self._began) / 60
 
     def run_stages(self, stages: Sequence[Stage], at_once: int) -> None:
-        """Run the stages in their order. Those in the background all begin at once, beside the others."""
+        """Run the stages in their order, ``at_once`` of them at a time, and wait until all have ended.
+
+        Each stage gets an address range of its own for its lab. The background stages need none, and all begin at once
+        beside the others.
+        """
         free_ranges = Queue[int]()
         for number in RANGES:
             free_ranges.put(number)
@@ -109,7 +112,10 @@ class Run:
             future.result()
 
     def interrupt(self, _signal: int, _frame: object) -> None:
-        """Pass Ctrl-C on to the stages, so that they delete their labs."""
+        """Handle a signal by sending SIGINT to the running stages, so that they delete their labs.
+
+        Later commands do not start, and count as failures.
+        """
         self._is_interrupted = True
         for session in [*self._sessions]:
             with suppress(ProcessLookupError):
@@ -126,7 +132,7 @@ class Run:
             self._check(command, stage, address_range, result)
         del self._logs[stage.name]
         result.seconds = time.monotonic() - began
-        if result.failures:  # in one piece, although other stages are running
+        if result.failures:  # show the output in one piece, although other stages are running
             lines = log.read_text(errors="replace").splitlines()
             self._show("\n".join([f"{stage.name} has failed:", *(each for each in lines if " PASSED " not in each)]))
         else:
@@ -155,7 +161,7 @@ class Run:
                 words, cwd=folder, env=environment, stdout=output, stderr=output, start_new_session=True
             )
         self._sessions.add(process.pid)
-        with suppress(OSError):  # not each kernel groups sessions
+        with suppress(OSError):  # not every kernel schedules the processes of a session as a group
             Path(f"/proc/{process.pid}/autogroup").write_text(str(stage.nice))
         code = process.wait()
         self._sessions.remove(process.pid)
@@ -200,7 +206,7 @@ def read_report(path: Path) -> tuple[Counter[str], list[str]]:
 
 
 def summarize(results: Sequence[Result], left_out: Sequence[str], minutes: float) -> str:
-    """Return a table of the stages, all failures, and as the last line the totals."""
+    """Return the summary of a run: a table of the stages, all failures, and the totals as the last line."""
     lines = ["", f"{'STAGE':28}{'TESTS':>6}{'MINUTES':>9}"]
     for result in results:
         verdict = "FAILED" if result.failures else "passed"

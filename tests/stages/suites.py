@@ -1,4 +1,4 @@
-"""The stages of make test, of make ci, and of each story."""
+"""Define the stages of ``make test``, of ``make ci``, and of each story."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ _PLUGINS = "ansible_collections.kubeblocks.multicluster.plugins"
 _MEMBERS_NICE, _TESTS_NICE, _BACKGROUND_NICE = -7, -2, 10
 
 STORIES = sorted({path.parent.name for path in ROOT.glob("tests/stories/*/test_*.py")})
-# These come last. A lab that starts beside them takes the processors for so long that their members miss deadlines.
+# These stories run last. A lab that starts beside them takes the processors until their members miss deadlines.
 STORIES_OF_PROCESSES = ("etcd", "postgresql_data", "postgresql_elections")
 _IN_RANDOM_ORDER = ("api", *STORIES_OF_PROCESSES)
 SOLITARY_STORIES = (
@@ -29,12 +29,18 @@ def _make_tests(name: str, folder: str, *options: str, nice: int = _TESTS_NICE) 
 
 
 def make_story(name: str) -> Stage:
-    """Return the stage of a folder in tests/stories. Tests with Pods keep their order, which saves installations."""
+    """Return the stage that runs the tests of the named folder in tests/stories.
+
+    Only some stories run in a random order. Tests with Pods keep their order, which saves installations.
+    """
     return _make_tests(name, f"stories/{name}", *(["--random-order"] if name in _IN_RANDOM_ORDER else []))
 
 
 def make_build(*options: str) -> Stage:
-    """Return the stage that builds programs and images. The time limits of tests leave no room for that."""
+    """Return the stage that runs ``lab build`` with these options.
+
+    The build is a stage of its own, because the time limits of the tests leave no room for it.
+    """
     return Stage("build", [Command(["lab", "build", *options])])
 
 
@@ -72,7 +78,8 @@ TEST_OF_PROGRAMS = [
 CI = [
     _make_tests("life", "e2e/life", "--exitfirst"),
     _make_tests("faults", "e2e/faults", "--exitfirst"),
-    # It tests no danger, so it may be left out. The minutes are those of it and of all later stages on a slow machine.
+    # This stage tests nothing dangerous, so it may be left out. The minutes are what this stage and all later stages
+    # take on a slow machine.
     replace(_make_tests("molecule", "e2e/roles"), minutes_needed=50),
     _make_tests("api", "integration", *_NOT_QUICK),
     _make_tests("etcd", "etcd", *_NOT_QUICK, "--numprocesses=4", nice=_MEMBERS_NICE),

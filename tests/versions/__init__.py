@@ -1,1 +1,1 @@
-"""Runs the playbooks with each supported version of Python, Ansible, Helm and Kubernetes."""
+"""Run the playbooks with each supported version of Python, Ansible, Helm and Kubernetes."""

@@ -1,7 +1,9 @@
-"""Runs site, a second site, failover and failback with each supported combination of versions, and writes the table in
-docs/reference/versions.md. Run: make versions
+"""Test each supported combination of versions, and write the table in docs/reference/versions.md.
 
-Finished combinations are kept in rows.jsonl. A second run continues with the missing ones.
+Each combination runs ``site``, a second ``site``, ``failover`` and ``failback``. Finished combinations are kept in
+``rows.jsonl``, so a second run continues with the missing ones.
+
+Run: make versions
 """
 
 from __future__ import annotations
@@ -28,16 +30,16 @@ from versions.pythons import Environment, create_environment, read_packages
 PAGE, ROWS = ROOT / "docs" / "reference" / "versions.md", Path(__file__).parent / "rows.jsonl"
 BEGIN, END = "<!-- rows: made by make versions -->", "<!-- end of rows -->"
 VICTIM = "k8s-2"
-# Deprecation warnings of other projects: those that name one of these.
+# A deprecation warning that names one of these projects is not about this collection.
 _OTHER_PROJECTS = ("kubernetes.core",)
 
 
 @dataclass(frozen=True)
 class Combination:
-    """Versions that are tested together. ``helm``: the major version."""
+    """Name the versions of Python, Helm and Kubernetes that are tested together."""
 
     python: str
-    helm: int
+    helm: int  # the major version
     kubernetes: str
 
 
@@ -51,6 +53,10 @@ Row = dict[str, str]
 
 
 def main() -> int:
+    """Test each combination whose exact versions have not passed yet, and update ``rows.jsonl`` and the table.
+
+    Returns the exit code: 1 as soon as a combination fails, otherwise 0.
+    """
     started = time.monotonic()
 
     def log(text: str) -> None:
@@ -78,6 +84,11 @@ def main() -> int:
 
 
 def read_versions(combination: Combination, environment: Environment) -> Row:
+    """Return the exact versions of a combination, by the names of the table's columns.
+
+    These are Python, ansible, ansible-core, kubernetes.core, the Python package kubernetes, Helm and Kubernetes. Helm
+    is installed if it is missing.
+    """
     packages = read_packages(environment)
     packages_of_helm = clients(combination.helm)
     packages_of_helm.install(lambda _text: None)
@@ -97,7 +108,11 @@ def read_versions(combination: Combination, environment: Environment) -> Row:
 
 
 def run_playbooks(combination: Combination, environment: Environment, log: Log) -> None:
-    """A new lab from ``site`` to ``failback``. Raises LabError if a playbook fails or warns."""
+    """Run ``site`` twice, ``failover`` and ``failback`` on a new lab with this combination of versions.
+
+    Raises LabError if a playbook fails or has deprecation warnings, if the second ``site`` changes something, or if
+    ``failover`` or ``failback`` changes nothing. The lab is only deleted if all has passed.
+    """
     number = min({*range(8)} - {other.range for other in all_labs() if other.name != "versions"})
     lab = Lab("versions", range=number, kubernetes=combination.kubernetes)
     lifecycle.down(lab.name, log)
@@ -120,6 +135,10 @@ def run_playbooks(combination: Combination, environment: Environment, log: Log) 
 
 
 def run_playbook(lab: Lab, name: str, combination: Combination, environment: Environment, log: Log) -> PlaybookResult:
+    """Run the named playbook with the environment's Ansible and the combination's Helm, and return its result.
+
+    Raises LabError if the playbook fails or has deprecation warnings.
+    """
     started = time.monotonic()
     variables = {"kubeblocks_helm_binary": str(clients(combination.helm).programs / "helm")}
     words = ["-i", str(lab.inventory), "-e", json.dumps(variables), str(ROOT / "playbooks" / f"{name}.yml")]
@@ -139,21 +158,27 @@ def run_playbook(lab: Lab, name: str, combination: Combination, environment: Env
 
 
 def find_warnings(output: str) -> list[str]:
-    """Deprecation warnings about this collection. Each ends with an empty line or the next task."""
+    """Return the deprecation warnings in the output of a playbook, except those that name another project.
+
+    A warning ends with an empty line, the next message or the next task.
+    """
     warnings = re.findall(r"^\[DEPRECATION WARNING\]:.*?(?=^\s*$|^\[|^\w+ \[|\Z)", output, re.M | re.S)
     return [text for text in warnings if not any(name in text for name in _OTHER_PROJECTS)]
 
 
 def read_rows() -> list[Row]:
+    """Return the combinations that have passed, from ``rows.jsonl``, each with its versions and its date."""
     return [json.loads(line) for line in ROWS.read_text().splitlines()] if ROWS.exists() else []
 
 
 def update_page() -> None:
+    """Rewrite the table in docs/reference/versions.md from the combinations that have passed."""
     before, rest = PAGE.read_text().split(BEGIN)
     PAGE.write_text(f"{before}{BEGIN}\n\n{format_table(read_rows())}\n\n{END}{rest.split(END)[1]}")
 
 
 def format_table(rows: list[Row]) -> str:
+    """Return a Markdown table with the versions and the date of each combination that has passed."""
     if not rows:
         return "Nothing was tested yet."
     names = [name for name in rows[0] if name != "date"]
