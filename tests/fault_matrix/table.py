@@ -6,6 +6,7 @@ The functions are pure, except for ``update``.
 from __future__ import annotations
 
 import statistics
+import textwrap
 from collections import Counter
 from collections.abc import Iterable, Sequence
 from pathlib import Path
@@ -92,7 +93,8 @@ def describe_origin(rows: Sequence[Row]) -> str:
     loads = [row["load"] for row in rows]
     load = f"load {min(loads):.0f} to {max(loads):.0f} at the end of a row"
     count = "1 row" if len(rows) == 1 else f"{len(rows)} rows"
-    return f"{count}. {period}, {commit_range}. {machines}, {load}. {versions}."
+    paragraph = f"{count}. {period}, {commit_range}. {machines}, {load}. {versions}."
+    return textwrap.fill(paragraph, 120, break_on_hyphens=False)
 
 
 def _describe_versions(row: Row) -> str:
