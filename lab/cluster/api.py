@@ -10,12 +10,17 @@ import urllib3
 
 from lab.settings import LabError, Node
 
+# An API server that has just started answers "429 Too Many Requests" until it has filled its caches.
+_WHEN_ASKED = urllib3.Retry(
+    total=30, connect=0, read=0, other=0, status_forcelist=[429], allowed_methods=None, raise_on_status=False
+)
+
 
 class Api:
     """Send requests to the API server of one node, as one of the identities in ``pki.IDENTITIES``.
 
-    ``timeout`` is in seconds. ``get``, ``apply`` and ``delete`` do not retry, and raise LabError if the API server does
-    not answer or refuses the request.
+    ``timeout`` is in seconds. ``get``, ``apply`` and ``delete`` raise LabError if the API server does not answer or
+    refuses the request. They only repeat a request if the API server asks for that.
     """
 
     def __init__(self, node: Node, identity: str = "lab", timeout: float = 5.0) -> None:
@@ -64,7 +69,7 @@ class Api:
         headers = {"Accept": "application/json", "Content-Type": content_type}
         data = None if body is None else json.dumps(body).encode()
         try:
-            response = self._pool.request(verb, path, body=data, headers=headers)
+            response = self._pool.request(verb, path, body=data, headers=headers, retries=_WHEN_ASKED)
         except urllib3.exceptions.HTTPError as error:
             raise LabError(f"{self.node.name}: cannot {verb} {path}: {error}") from error
         if response.status == 404 and verb in ("GET", "DELETE"):
