@@ -61,7 +61,7 @@ def test_second_run_changes_nothing(lab: Lab) -> None:
         writes = [line for lines in audit.writes().values() for line in lines]
         assert all("/leases/kubeblocks-multicluster" in line for line in writes), writes
         requests = {node.name: audit.count(node.name).total() for node in lab.nodes[1:]}
-        if max(requests.values()) <= 64:
+        if max(requests.values()) <= 79:  # of which 14 check the keeper
             return
     raise AssertionError(requests)
 
