@@ -46,7 +46,8 @@ def create_older(lab: Lab) -> None:
 
 def has_memory(lab: Lab, limit: str) -> bool:
     """Return whether the Pods of all three members of ``older/older`` have this memory limit."""
-    path = ("pods", "-n", "older", "-o", "jsonpath={.items[*].spec.containers[0].resources.limits.memory}")
+    members = ("pods", "-n", "older", "-l", "app.kubernetes.io/managed-by=kubeblocks")
+    path = (*members, "-o", "jsonpath={.items[*].spec.containers[0].resources.limits.memory}")
     return [kubectl(lab, context, "get", *path) for context in ("k8s-1", "k8s-2", "k8s-3")] == 3 * [limit]
 
 

@@ -31,7 +31,9 @@ def test_etcd_is_deleted_and_created_again(lab: Lab) -> None:
     finalizer = [{"op": "add", "path": "/metadata/finalizers/-", "value": "example.com/slow"}]
     kubectl(lab, "k8s-1", "patch", *service, "--type=json", "-p", json.dumps(finalizer))
     kubectl(lab, "control", "delete", "clusters.apps.kubeblocks.io", "-n", "etcd", "etcd", "--wait=false")
-    wait_until(lambda: not any(kubectl(lab, each, "get", "-n", "etcd", "pods,pvc", "-o", "name") for each in MEMBERS))
+    # The Pod of the keeper stays until site has run, and must not create a member again.
+    of_members = ("-n", "etcd", "pods,pvc", "-l", "app.kubernetes.io/managed-by=kubeblocks", "-o", "name")
+    wait_until(lambda: not any(kubectl(lab, context, "get", *of_members) for context in MEMBERS))
     time.sleep(20)  # the operator handles its last event, so that no event is left to make it go on
     kubectl(lab, "k8s-1", "patch", *service, "-p", '{"metadata": {"finalizers": null}}')
     stopped = run(lab, SITE, "--tags", "etcd").output
