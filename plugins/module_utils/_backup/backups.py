@@ -28,39 +28,30 @@ class Store(Protocol):
     @property
     def location(self) -> str:
         """Return the path of the folder or the URL of the bucket, for messages."""
-        ...
 
     def list_sizes(self) -> dict[str, int]:
         """Return the size in bytes of each file, by its name."""
-        ...
 
     def read(self, name: str) -> bytes:
         """Return the content of a small file, which is empty if the file does not exist."""
-        ...
 
     def write(self, name: str, data: bytes) -> None:
         """Write a small file, or replace it."""
-        ...
 
     def prepare(self, name: str) -> Path:
         """Create an empty temporary file on this host for the content of the file ``name``, and return its path."""
-        ...
 
     def add(self, source: Path, name: str) -> None:
         """Keep the finished temporary file ``source``, which ``prepare`` has created, as the file ``name``."""
-        ...
 
     def fetch(self, name: str) -> Path:
         """Return a path on this host with the content of a file. Call ``discard`` when it is no longer needed."""
-        ...
 
     def discard(self, name: str) -> None:
         """Delete the temporary file that ``prepare`` or ``fetch`` has created for this name, if there is one."""
-        ...
 
     def delete(self, name: str) -> None:
         """Delete a file and its temporary file, as far as they exist."""
-        ...
 
 
 def open_store(params: Mapping[str, Any]) -> Store:
