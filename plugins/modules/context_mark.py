@@ -100,6 +100,10 @@ options:
     description: Name of the Secret with the operator's contexts.
     type: str
     default: kubeblocks-contexts
+  service_account:
+    description: The operator's ServiceAccount in the data planes. It gets a new token if the CronJob has missed one.
+    type: str
+    default: kubeblocks-operator
   watch_timeout:
     description: Seconds to wait for the operator before the previous marks are restored.
     type: int
@@ -281,6 +285,7 @@ ARGUMENT_SPEC: dict[str, Any] = {
     "method": {"type": "str", "default": AUTO, "choices": [AUTO, HELM, PATCH]},
     "helm_binary": {"type": "str", "default": "helm"},
     "secret": {"type": "str", "default": "kubeblocks-contexts", "no_log": False},
+    "service_account": {"type": "str", "default": "kubeblocks-operator"},
     "watch_timeout": {"type": "int", "default": 420},
     "sync_timeout": {"type": "int", "default": 345},
     "members_timeout": {"type": "int", "default": 300},

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import base64
+import json
 import time
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -163,3 +165,13 @@ def create_node(lab: Lab, context: str, *, labels: dict[str, str] | None = None,
     with create_objects(lab, context, body):
         make_client(lab, context).patch("/api/v1/nodes/node/status", {"status": reported})
         yield
+
+
+def make_token(seconds_left: int, lifetime: int) -> str:
+    """Return a token that has this lifetime and expires in ``seconds_left`` seconds.
+
+    Its signature is invalid, so that only an API server can tell it from a real one.
+    """
+    now = int(time.time())
+    claims = json.dumps({"iat": now + seconds_left - lifetime, "exp": now + seconds_left}).encode()
+    return ".".join(["e30", base64.urlsafe_b64encode(claims).decode().rstrip("="), "x"])

@@ -10,7 +10,6 @@ import base64
 import datetime
 import json
 import subprocess
-import time
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
@@ -21,7 +20,7 @@ from typing import Any
 import pytest
 import urllib3
 
-from helpers.objects import create_node, create_objects, create_token, write_objects
+from helpers.objects import create_node, create_objects, create_token, make_token, write_objects
 from helpers.playbooks import AuditLog, kubectl
 from helpers.preflight import (
     DATA_PLANES,
@@ -36,16 +35,6 @@ from helpers.preflight import (
     summarize_findings,
 )
 from lab.settings import Lab
-
-
-def make_token(seconds_left: int, lifetime: int) -> str:
-    """Return a token that has this lifetime and expires in ``seconds_left`` seconds.
-
-    Its signature is invalid, which preflight does not check.
-    """
-    now = int(time.time())
-    claims = json.dumps({"iat": now + seconds_left - lifetime, "exp": now + seconds_left}).encode()
-    return ".".join(["e30", base64.urlsafe_b64encode(claims).decode().rstrip("="), "x"])
 
 
 def create_equal_nodes(**status: Any) -> Setup:

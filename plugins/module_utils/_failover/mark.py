@@ -19,6 +19,7 @@ from .._kube.objects import Change, Removal
 from .._kube.parallel import query_all
 from .._kubeblocks.former_members import find_former_pods, make_findings
 from .._kubeblocks.marks import Marks, write_marks
+from .._kubeblocks.operator_secret import renew_overdue_tokens
 from .._kubeblocks.rules.marks import STATE_MARKED
 from .._kubeblocks.rules.quorum import SAFE
 from .._module import Module
@@ -34,6 +35,7 @@ from .plan import (
     collect_health,
     describe_refusals,
     list_unverified,
+    make_control_plane_client,
     open_plan,
     report_refusals,
     report_rollout,
@@ -65,6 +67,7 @@ def mark_contexts(module: Module) -> dict[str, Any]:
     """
     require_valid_options(module)
     is_reconnected = connect_survivors(module)
+    is_renewed = not module.params["simulate"] and renew_overdue_tokens(module, make_control_plane_client(module))
     health = collect_health(module)
     with open_plan(module, health) as plan:
         _require_verdicts(plan)
@@ -75,7 +78,7 @@ def mark_contexts(module: Module) -> dict[str, Any]:
         result["leaders"] = move_leaders(plan)
         update = _plan_update(plan)
         result |= _describe_update(plan, update, result)
-        result["changed"] |= is_reconnected
+        result["changed"] |= is_reconnected or is_renewed
         _warn_of_unverified(plan, result["unverified"])
         if plan.marked_after and not (module.check_mode or module.params["simulate"]):
             marks = make_marks(plan, method, update.stand_ins.listed, refusals)

@@ -11,6 +11,7 @@ from .._health.observe import is_stable
 from .._health.rules.verdict import HOST
 from .._kube.client import Client
 from .._kube.cluster_info import read_cluster_uid
+from .._kube.credentials import get_token_lifetime
 from .._kube.errors import ApiError, ModuleError
 from .._kube.parallel import query_all
 from .._kubeblocks.context_record import read_record
@@ -19,6 +20,7 @@ from .._kubeblocks.marks import list_unmarked
 from .._kubeblocks.operator import find_missing_operator_permissions
 from .._kubeblocks.rules.links import Link
 from .._kubeblocks.rules.operator import token_key
+from .._kubeblocks.rules.tokens import is_overdue
 from .._kubeblocks.tls import update_copies
 from .._module import Module
 from .member_states import read_member_states
@@ -131,6 +133,9 @@ def _find_credential_problem(plan: FailoverPlan, context: str) -> str:
     token = plan.state.secret.get(token_key(context), "")
     if not token:
         return "its Secret has no token for this context"
+    lifetime = get_token_lifetime(token)
+    if plan.module.check_mode and lifetime and is_overdue(lifetime):
+        return ""  # a real run has renewed it by now
     operator = plan.clients[context].with_token(token)
     try:
         missing = find_missing_operator_permissions(operator, plan.control_plane.line)

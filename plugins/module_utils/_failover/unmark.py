@@ -23,6 +23,7 @@ from .._kubeblocks.clusters import Databases
 from .._kubeblocks.former_members import stop_former_members
 from .._kubeblocks.keepers import delete_keeper, list_keepers
 from .._kubeblocks.marks import read_unavailable_contexts, write_marks
+from .._kubeblocks.operator_secret import renew_overdue_tokens
 from .._kubeblocks.rules.marks import STATE_UNMARKING
 from .._module import Module
 from .._report import Finding, select_blocking
@@ -85,6 +86,7 @@ def unmark_contexts(module: Module) -> dict[str, Any]:
     returning = names or read_unavailable_contexts(control_plane, module.params["operator_namespace"])
     set_aside = prepare_return(module, control_plane, clients, returning)
     is_reconnected = reconnect(module, control_plane, clients, returning)
+    is_renewed = renew_overdue_tokens(module, control_plane)
     if returning and not module.check_mode:
         _await_running_members(module, returning)
     health = collect_health(module)
@@ -96,7 +98,7 @@ def unmark_contexts(module: Module) -> dict[str, Any]:
         orphans = {name: _find_orphans(plan, name) for name in plan.to_unmark if name in reachable}
         refusals = _check(plan, reachable, orphans)
         result = _report(plan, refusals, orphans) | {
-            "changed": bool(stopped or set_aside or is_reconnected),
+            "changed": bool(stopped or set_aside or is_reconnected or is_renewed),
             "stopped": stopped,
         }
         _require_accepted(plan, refusals, result)

@@ -22,7 +22,7 @@ from .._kube.cluster_info import (
 )
 from .._kube.compare import contains
 from .._kube.credentials import create_token, find_renewal_reason, parse_token_claims, service_account_path
-from .._kube.errors import ApiError, CredentialError, ModuleError
+from .._kube.errors import ApiError, CredentialError, ModuleError, get_reason, is_access_problem
 from .._kube.objects import Change, collection_path, decode_secret, object_path
 from .._kube.parallel import query_all
 from .._module import Module
@@ -30,8 +30,11 @@ from .context_record import read_record
 from .marks import get_unavailable_contexts, read_marks
 from .operator import get_operator_contexts, list_operator_deployments
 from .rules.operator import TOKEN_KEY, render_kubeconfig, token_key
+from .rules.tokens import is_overdue
+from .tokens import get_token_lifetimes
 
 _DEADLINE = 30.0
+_SHORTEST_LIFETIME = 600  # seconds; API servers refuse to create shorter tokens
 _Result = TypeVar("_Result")
 
 
@@ -174,6 +177,43 @@ def _update(module: Module) -> dict[str, Any]:
         "tokens": [_make_token_result(context, entry) for context, entry in entries.items()],
         "diff": Change(observed, secret).diff(),
     }
+
+
+def renew_overdue_tokens(module: Module, control_plane: Client) -> bool:
+    """Replace each overdue token of the operator whose data plane responds, and return whether there was one.
+
+    The CronJob renews a token with that token itself. So it fails for good if a cluster was away until the token
+    expired, and the operator would not start again. ``site`` cannot help while another cluster is dead and not marked.
+    A new token gets the lifetime of the old one. Check mode writes nothing. Raises ApiError for the control plane.
+    """
+    namespace = module.params["operator_namespace"]
+    observed = read_operator_secret(control_plane, namespace, module.params["secret"])
+    lifetimes = get_token_lifetimes(decode_secret(observed))
+    overdue = [context for context, token in lifetimes.items() if is_overdue(token)]
+    if observed is None or not overdue:
+        return False
+    contexts = Contexts(module.params)
+    record = read_record(control_plane, namespace) or {}
+
+    def create(context: str) -> str:
+        client = contexts.client(context)
+        require_cluster_uid(client, record[context]["uid"], "create a token")
+        if module.check_mode:
+            return ""
+        seconds = max(int(lifetimes[context]["lifetime"]), _SHORTEST_LIFETIME)
+        return create_token(client, namespace, module.params["service_account"], seconds)
+
+    known = [context for context in overdue if context in contexts.data and context in record]
+    tokens, problems = query_all(known, create, _DEADLINE)
+    for context, problem in problems.items():
+        if is_access_problem(problem):  # a cluster that does not respond is the ordinary case in a failover
+            module.warn(f"{context}: cannot renew the operator's token: {get_reason(problem)}. Run site afterwards.")
+    verb = "would renew" if module.check_mode else "renew"
+    module.display(*(f"{context}: {verb} the operator's token, which the CronJob has missed" for context in tokens))
+    if tokens and not module.check_mode:
+        data = {token_key(context): base64.b64encode(token.encode()).decode() for context, token in tokens.items()}
+        control_plane.patch(object_path(observed), {"data": data})
+    return bool(tokens)
 
 
 def _make_entry(

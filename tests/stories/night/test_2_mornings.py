@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import os
 import secrets
 
@@ -11,6 +12,8 @@ from helpers.drains import evict, list_members, read_uid, without_keepers
 from helpers.etcd_repairs import succeed
 from helpers.labs import inject_faults
 from helpers.nights import Night, follow_status
+from helpers.objects import make_token
+from helpers.playbooks import kubectl
 from helpers.postgresql import MEMBERS, await_leader, await_writes, check_rows, read_status
 from helpers.waiting import wait_until
 from lab import faults
@@ -31,6 +34,22 @@ def test_failover_lets_the_operator_create_a_missing_pod(lab: Lab, namespace: st
         await_writes(lab, MEMBERS.keys() - {dead})
     succeed(lab, "failback")
     check_rows(lab)
+
+
+def test_morning_after_the_tokens_of_two_clusters_have_expired(lab: Lab) -> None:
+    """Check a morning on which one cluster is dead, and another one was away earlier for longer than a token lasts.
+
+    ``site`` refuses because of the first cluster, and the operator does not start without a token for the second.
+    """
+    dead, returned = sorted(MEMBERS.keys() - {await_leader(lab)})
+    expired = {f"token-{context}": make_token(-60, 3600) for context in (dead, returned)}
+    with inject_faults(lab, faults.Fault(dead, "partition")):
+        secret = ("-n", "kb-system", "secret", "kubeblocks-contexts")
+        kubectl(lab, "control", "patch", *secret, "-p", json.dumps({"stringData": expired}))
+        assert follow_status(lab) == "failover"
+    assert follow_status(lab) == "failback"
+    check_rows(lab)
+    assert read_status(lab)["problems"] == []
 
 
 @pytest.mark.timeout(60 * MINUTES + 3000)

@@ -36,17 +36,25 @@ def check_operator_tokens(tokens: Mapping[str, Mapping[str, float]], marked: Col
     ]
 
 
-def find_overdue_tokens(tokens: Mapping[str, Mapping[str, float]], marked: Collection[str]) -> list[str]:
-    """Return a line for status for each token of the operator with less than a quarter of its life left.
+def is_overdue(token: Mapping[str, float]) -> bool:
+    """Check whether a token, with ``left`` and ``lifetime`` in seconds, has less than a quarter of its life left.
 
-    ``tokens`` maps each context to ``left`` and ``lifetime`` in seconds. ``marked`` contexts are skipped, because their
-    tokens cannot be renewed. The CronJob must also have missed the token twice, because a token that lasts an hour can
-    get so old between two of its runs.
+    The CronJob must also have missed the token twice, because a token that lasts an hour can get so old between two of
+    its runs.
+    """
+    return token["left"] < min(OVERDUE_SHARE * token["lifetime"], _find_late(token))
+
+
+def find_overdue_tokens(tokens: Mapping[str, Mapping[str, float]], unavailable: Collection[str]) -> list[str]:
+    """Return a line for status for each token of the operator that is overdue.
+
+    ``tokens`` maps each context to ``left`` and ``lifetime`` in seconds. The ``unavailable`` contexts are marked or do
+    not respond. They are skipped, because nobody can renew their tokens now.
     """
     return [
         f"the operator's token for {context} {describe_end(token['left'])}. Run site, which renews it"
         for context, token in tokens.items()
-        if context not in marked and token["left"] < min(OVERDUE_SHARE * token["lifetime"], _find_late(token))
+        if context not in unavailable and is_overdue(token)
     ]
 
 
