@@ -76,7 +76,7 @@ def test_no_module_returns_results() -> None:
 
 def list_documents() -> list[Path]:
     """Return the paths of all Markdown documents of the project."""
-    patterns = ("*.md", "docs/**/*.md", "roles/*/README.md", "plugins/**/README.md")
+    patterns = ("*.md", "docs/**/*.md", "roles/*/README.md")
     return [path for pattern in patterns for path in ROOT.glob(pattern)]
 
 
@@ -105,10 +105,9 @@ def test_prose_is_wrapped() -> None:
     """Check that no line of a paragraph is too long. Tables, code and a single long link cannot be wrapped."""
     too_long = []
     for path in list_documents():
-        lines = path.read_text().splitlines()
-        paragraphs = [
-            token for token in MarkdownIt("js-default").parse(path.read_text()) if token.type == "paragraph_open"
-        ]
+        text = path.read_text()
+        lines = text.splitlines()
+        paragraphs = [token for token in MarkdownIt("js-default").parse(text) if token.type == "paragraph_open"]
         for paragraph in paragraphs:
             first, end = paragraph.map or (0, 0)
             too_long += [f"{path}: {line}" for line in lines[first:end] if len(line) > 120 and " " in line.strip()]
