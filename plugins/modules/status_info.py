@@ -240,10 +240,8 @@ def _describe(
     now, backups = time.time(), _describe_backups(states, statuses)
     findings = _check_marks(contexts, states) + _check_former_members(contexts, states) + _check_tokens(states)
     late, expiring = find_expiring(statuses, now)
-    unreachable = {context for context, state in states.items() if state["error"]} - {*statuses[0].marked}
-    late += find_overdue_tokens(get_control_plane(states).get("tokens", {}), {*statuses[0].marked, *unreachable})
-    # site renews what is late, but refuses to run while a cluster does not respond and is not marked.
-    actions = list_actions(statuses, states) + late if unreachable else late + list_actions(statuses, states)
+    late += find_overdue_tokens(get_control_plane(states).get("tokens", {}), statuses[0].marked)
+    actions = list_actions(statuses, states, late)
     clusters = overview.list_clusters(states, statuses)
     databases = overview.list_databases(statuses, contexts.failure_domains, backups, now)
     summary = actions + overview.summarize_databases(databases)

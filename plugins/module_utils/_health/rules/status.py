@@ -150,8 +150,12 @@ def choose_verdict(statuses: Sequence[DatabaseStatus], failures: Sequence[str], 
     return "unknown" if len(unknown) >= len(failures) else "failure"
 
 
-def list_actions(statuses: Sequence[DatabaseStatus], states: States) -> list[str]:
-    """Return a line for each problem of the clusters and databases with what to do, the most important first."""
+def list_actions(statuses: Sequence[DatabaseStatus], states: States, late: Sequence[str] = ()) -> list[str]:
+    """Return a line for each problem of the clusters and databases with what to do, the most important first.
+
+    ``late`` has a line for each certificate and token that ``site`` must renew. These lines come first, unless a
+    cluster does not respond and is not marked, because ``site`` refuses to run then.
+    """
     if all(state["error"] for state in states.values()):
         return ["no cluster responds. Check the network of this host and your login: kubectl get nodes"]
     control = get_control_plane(states)
@@ -175,7 +179,7 @@ def list_actions(statuses: Sequence[DatabaseStatus], states: States) -> list[str
     lines += [f"{each.name}: {line}" for each in ordered for line in each.advice]
     if control.get("operator_ready") is False:
         lines.append("the operator is not ready. Run failover if a cluster is dead, or else site")
-    return lines
+    return [*lines, *late] if unreachable else [*late, *lines]
 
 
 def _diagnose(status: DatabaseStatus, unreachable: Collection[str]) -> list[str]:

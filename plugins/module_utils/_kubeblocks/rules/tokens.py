@@ -45,16 +45,16 @@ def is_overdue(token: Mapping[str, float]) -> bool:
     return token["left"] < min(OVERDUE_SHARE * token["lifetime"], _find_late(token))
 
 
-def find_overdue_tokens(tokens: Mapping[str, Mapping[str, float]], unavailable: Collection[str]) -> list[str]:
+def find_overdue_tokens(tokens: Mapping[str, Mapping[str, float]], marked: Collection[str]) -> list[str]:
     """Return a line for status for each token of the operator that is overdue.
 
-    ``tokens`` maps each context to ``left`` and ``lifetime`` in seconds. The ``unavailable`` contexts are marked or do
-    not respond. They are skipped, because nobody can renew their tokens now.
+    ``tokens`` maps each context to ``left`` and ``lifetime`` in seconds. The ``marked`` contexts are skipped, because
+    the operator does not use their tokens, and ``failback`` renews them.
     """
     return [
         f"the operator's token for {context} {describe_end(token['left'])}. Run site, which renews it"
         for context, token in tokens.items()
-        if context not in unavailable and is_overdue(token)
+        if context not in marked and is_overdue(token)
     ]
 
 

@@ -243,3 +243,13 @@ def test_former_etcd_that_works_in_marked_clusters_is_a_failure(has_quorum: bool
     action = "etcd/e: another database of this name works in k8s-2, k8s-3, and may accept writes. Run failback"
     assert list_actions([status], states) == ([action] if has_quorum else [])
     assert find_failures([status], states) == (["two databases run as etcd/e"] if has_quorum else [])
+
+
+@pytest.mark.parametrize(
+    ("third", "marked", "position"), [({}, [], 0), (None, ["k8s-3"], 0), (None, [], -1)], ids=["well", "marked", "dead"]
+)
+def test_site_is_not_advised_first_while_it_refuses_to_run(third: Any, marked: list[str], position: int) -> None:
+    status, states = make([{}, {}, third], marked)
+    late = "a certificate expires in 9 days. Run site, which renews it"
+    actions = list_actions([replace(status, advice=["it is slow"])], states, [late])
+    assert len(actions) > 1 and actions[position] == late
