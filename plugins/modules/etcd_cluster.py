@@ -225,6 +225,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._engines i
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.addresses import update_peer_urls
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.cluster import (
     apply_cluster,
+    correct_roles,
     require_features,
     require_requested_tls,
 )
@@ -293,10 +294,10 @@ ARGUMENT_SPEC: dict[str, Any] = {
 def run(module: Module) -> dict[str, Any]:
     """Create or update the Cluster of an etcd, and wait until its members work.
 
-    The steps are the version, the Cluster, the certificates, the member list, the settings, the copies of the Cluster
-    in the data planes, and the check of the ports. The version comes first, because KubeBlocks would restart the
-    members itself if the version were changed in the Cluster. Without the option ``contexts``, only the Cluster and the
-    objects that it needs are written.
+    The steps are the role labels, the version, the Cluster, the certificates, the member list, the settings, the copies
+    of the Cluster in the data planes, and the check of the ports. The version comes before the Cluster, because
+    KubeBlocks would restart the members itself if the version were changed there. Without the option ``contexts``, only
+    the Cluster and the objects that it needs are written.
 
     Returns the joined results of the steps, as RETURN describes them. Raises ModuleError if a change is refused, or if
     the etcd does not work in time.
@@ -312,7 +313,7 @@ def run(module: Module) -> dict[str, Any]:
         return apply_cluster(module, sign)
     if params["version"]:
         require_usable_version(module.client(), key, params["version"])
-    applied = join_results(update_version(module), apply_cluster(module, sign))
+    applied = join_results(correct_roles(module), update_version(module), apply_cluster(module, sign))
     applied = join_results(update_certificates(module, list_tls_copies), applied)
     applied = _await_members(module, key, applied)
     return join_results(applied, apply_settings(module), save_copies(module), require_closed_ports(module))

@@ -9,6 +9,7 @@ from typing import Any
 
 from .._kube.client import Client
 from .._kube.parallel import query_all
+from .._kubeblocks.clusters import list_clusters, split_databases
 from .._kubeblocks.engine import Engine, Inspection, Parts, Returning, Takeover
 from .._kubeblocks.rules.database import Database
 from .._kubeblocks.rules.members import MemberSample, MemberState, MemberView
@@ -29,6 +30,7 @@ from .repair.given_up import require_finished_restores, set_old_data_aside
 from .restore.continue_alone import continue_alone
 from .restore.database import RestoredDatabase
 from .restore.from_backup import restore_backup
+from .role_labels import update_role_labels
 from .rules.cluster_object import ETCD
 from .rules.configuration import METRICS_PORT, get_config_map_name
 from .rules.members import find_alarms, find_changed_urls, find_member_problems
@@ -55,9 +57,13 @@ def _prepare_return(
     return set_old_data_aside(module, control, clients, returning=returning)
 
 
-def _finish_return(module: Module, control: Client, clients: Mapping[str, Client]) -> None:
-    """Raise ModuleError if an interrupted restore is left after the lost members have returned."""
+def _finish_return(module: Module, control: Client, clients: Mapping[str, Client]) -> bool:
+    """Correct the role labels of all etcds after the lost members have returned, and return whether any was wrong.
+
+    Raises ModuleError if an interrupted restore is left.
+    """
     require_finished_restores(module, control, clients, have_returned=True)
+    return update_role_labels(module, split_databases(list_clusters(control), (ETCD,)).supported)
 
 
 def _inspect(clients: Mapping[str, Client], database: Database, samples: Sequence[MemberSample]) -> Inspection:

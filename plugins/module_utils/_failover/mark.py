@@ -19,7 +19,6 @@ from .._kube.objects import Change, Removal
 from .._kube.parallel import query_all
 from .._kubeblocks.former_members import find_former_pods, make_findings
 from .._kubeblocks.marks import Marks, write_marks
-from .._kubeblocks.operator_secret import renew_overdue_tokens
 from .._kubeblocks.rules.marks import STATE_MARKED
 from .._kubeblocks.rules.quorum import SAFE
 from .._module import Module
@@ -30,12 +29,12 @@ from .mark_record import make_marks
 from .missing_pods import list_restored_by_mark
 from .operator_state import make_facts, select_reachable
 from .operator_update import HELM, UpdateMethod
+from .overdue_tokens import create_new_tokens, store_new_tokens
 from .plan import (
     FailoverPlan,
     collect_health,
     describe_refusals,
     list_unverified,
-    make_control_plane_client,
     open_plan,
     report_refusals,
     report_rollout,
@@ -67,7 +66,6 @@ def mark_contexts(module: Module) -> dict[str, Any]:
     """
     require_valid_options(module)
     is_reconnected = connect_survivors(module)
-    is_renewed = not module.params["simulate"] and renew_overdue_tokens(module, make_control_plane_client(module))
     health = collect_health(module)
     with open_plan(module, health) as plan:
         _require_verdicts(plan)
@@ -75,6 +73,7 @@ def mark_contexts(module: Module) -> dict[str, Any]:
         refusals = _check(plan, method_problem)
         result = _report(plan, refusals, method)
         _require_accepted(plan, refusals, result)
+        is_renewed = not module.params["simulate"] and store_new_tokens(plan, create_new_tokens(plan))
         result["leaders"] = move_leaders(plan)
         update = _plan_update(plan)
         result |= _describe_update(plan, update, result)

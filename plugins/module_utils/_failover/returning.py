@@ -11,7 +11,6 @@ from .._health.observe import is_stable
 from .._health.rules.verdict import HOST
 from .._kube.client import Client
 from .._kube.cluster_info import read_cluster_uid
-from .._kube.credentials import get_token_lifetime
 from .._kube.errors import ApiError, ModuleError
 from .._kube.parallel import query_all
 from .._kubeblocks.context_record import read_record
@@ -20,7 +19,6 @@ from .._kubeblocks.marks import list_unmarked
 from .._kubeblocks.operator import find_missing_operator_permissions
 from .._kubeblocks.rules.links import Link
 from .._kubeblocks.rules.operator import token_key
-from .._kubeblocks.rules.tokens import is_overdue
 from .._kubeblocks.tls import update_copies
 from .._module import Module
 from .member_states import read_member_states
@@ -88,12 +86,13 @@ def _select_recorded(module: Module, control: Client, clients: Mapping[str, Clie
 
 
 def describe_returning(
-    plan: FailoverPlan, context: str, orphans: Sequence[Orphan], *, all_answered: bool
+    plan: FailoverPlan, context: str, orphans: Sequence[Orphan], new_token: str | None, *, all_answered: bool
 ) -> ReturningContext:
     """Collect the facts about a marked context that ``check_unmark`` needs to decide on its return.
 
     They come from the health report, from the Pods and volumes of the context's members, and from a test of the
     operator's credential. ``all_answered`` says whether all other contexts responded when the orphans were listed.
+    ``new_token`` is the token that is about to replace the one in the operator's Secret, if any.
     """
     verdict, params, samples = plan.health.verdicts[context], plan.module.params, plan.health.samples
     # Only this host and the control plane count, because other clusters are often not allowed to reach this API server.
@@ -111,7 +110,7 @@ def describe_returning(
         is_stable=is_stable(verdict, params["window"], params["samples"]),
         # Check mode creates no Pod in the control plane. The result lists that as unverified.
         has_control_plane_view=plan.module.check_mode or _is_seen_by_control_plane(plan, context),
-        credential_problem=_find_credential_problem(plan, context),
+        credential_problem=_find_credential_problem(plan, context, new_token),
         orphans=[str(orphan) for orphan in orphans],
         claims=[orphan.key for orphan in orphans if orphan.kind == CLAIM_KIND],
         members=members,
@@ -128,14 +127,11 @@ def _is_seen_by_control_plane(plan: FailoverPlan, context: str) -> bool:
     return all(context in view and view[context]["api"] for view in views) and 2 * len(views) > len(plan.health.samples)
 
 
-def _find_credential_problem(plan: FailoverPlan, context: str) -> str:
+def _find_credential_problem(plan: FailoverPlan, context: str, new_token: str | None) -> str:
     """Return why the operator's own token does not work in the context, or "" if it has all needed permissions."""
-    token = plan.state.secret.get(token_key(context), "")
+    token = new_token or plan.state.secret.get(token_key(context), "")
     if not token:
         return "its Secret has no token for this context"
-    lifetime = get_token_lifetime(token)
-    if plan.module.check_mode and lifetime and is_overdue(lifetime):
-        return ""  # a real run has renewed it by now
     operator = plan.clients[context].with_token(token)
     try:
         missing = find_missing_operator_permissions(operator, plan.control_plane.line)

@@ -23,7 +23,6 @@ from .._kubeblocks.clusters import Databases
 from .._kubeblocks.former_members import stop_former_members
 from .._kubeblocks.keepers import delete_keeper, list_keepers
 from .._kubeblocks.marks import read_unavailable_contexts, write_marks
-from .._kubeblocks.operator_secret import renew_overdue_tokens
 from .._kubeblocks.rules.marks import STATE_UNMARKING
 from .._module import Module
 from .._report import Finding, select_blocking
@@ -32,6 +31,7 @@ from .member_states import describe_changes_while_marked, remove_ended_pods
 from .operator_state import select_reachable
 from .operator_update import UpdateMethod
 from .orphans import adopt_orphans, delete_orphans, list_kubeblocks_objects, read_clusters
+from .overdue_tokens import create_new_tokens, store_new_tokens
 from .plan import (
     FailoverPlan,
     collect_health,
@@ -86,7 +86,6 @@ def unmark_contexts(module: Module) -> dict[str, Any]:
     returning = names or read_unavailable_contexts(control_plane, module.params["operator_namespace"])
     set_aside = prepare_return(module, control_plane, clients, returning)
     is_reconnected = reconnect(module, control_plane, clients, returning)
-    is_renewed = renew_overdue_tokens(module, control_plane)
     if returning and not module.check_mode:
         _await_running_members(module, returning)
     health = collect_health(module)
@@ -96,12 +95,14 @@ def unmark_contexts(module: Module) -> dict[str, Any]:
         stopped = list(dict.fromkeys(stopped))
         reachable = select_reachable(plan.clients, list(plan.state.servers))
         orphans = {name: _find_orphans(plan, name) for name in plan.to_unmark if name in reachable}
-        refusals = _check(plan, reachable, orphans)
+        new_tokens = create_new_tokens(plan)
+        refusals = _check(plan, reachable, orphans, new_tokens)
         result = _report(plan, refusals, orphans) | {
-            "changed": bool(stopped or set_aside or is_reconnected or is_renewed),
+            "changed": bool(stopped or set_aside or is_reconnected),
             "stopped": stopped,
         }
         _require_accepted(plan, refusals, result)
+        result["changed"] |= store_new_tokens(plan, new_tokens)
         stand_ins = _plan_stand_ins(plan, reachable)
         is_recorded = {*plan.state.marks} & {*plan.to_unmark}
         is_needed = is_recorded or stand_ins.steps or not plan.state.is_applied(plan.marked_after)
@@ -114,7 +115,7 @@ def unmark_contexts(module: Module) -> dict[str, Any]:
         _require_voting_members(plan)
         for engine in ENGINES:
             if engine.parts.returning:
-                engine.parts.returning.finish(module, control_plane, clients)
+                result["changed"] |= engine.parts.returning.finish(module, control_plane, clients)
     for home in (engine.parts.home for engine in ENGINES if engine.parts.home and not module.params["drill"]):
         result["changed"] |= home.move_all(module)
     return result
@@ -126,14 +127,19 @@ def _find_orphans(plan: FailoverPlan, context: str) -> list[Orphan]:
     return find_orphans(objects, read_clusters(plan.control_plane), context)
 
 
-def _check(plan: FailoverPlan, reachable: Mapping[str, Client], orphans: OrphansByContext) -> list[Finding]:
-    """Collect the facts about the contexts to unmark and return the refusals, including the accepted risks."""
+def _check(
+    plan: FailoverPlan, reachable: Mapping[str, Client], orphans: OrphansByContext, new_tokens: Mapping[str, str]
+) -> list[Finding]:
+    """Collect the facts about the contexts to unmark and return the refusals, including the accepted risks.
+
+    ``new_tokens`` has the tokens, by context, that the operator gets if nothing is refused.
+    """
     all_answered = set(plan.state.contexts) - set(plan.marked_after) <= set(reachable)
     changing = (*plan.marked_after, *plan.to_unmark)
     others = [name for name in plan.health.verdicts if name in plan.state.contexts and name not in changing]
     return check_unmark(
         {
-            name: describe_returning(plan, name, orphans.get(name, []), all_answered=all_answered)
+            name: describe_returning(plan, name, orphans.get(name, []), new_tokens.get(name), all_answered=all_answered)
             for name in plan.to_unmark
         },
         other_verdicts={name: plan.health.verdicts[name].verdict for name in others},

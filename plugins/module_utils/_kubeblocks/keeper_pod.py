@@ -37,7 +37,7 @@ LOG_FORMAT = "%(asctime)s %(levelname)s: %(message)s"
 _LONGEST_WAIT_SECONDS = 900.0
 _ROUND_SECONDS, _REQUEST_SECONDS = 3.0, 10.0
 _ACCOUNT = Path("/var/run/secrets/kubernetes.io/serviceaccount")
-_ROLE_LABEL = "kubeblocks.io/role"  # it says whether the member led when the Pod was saved
+ROLE_LABEL = "kubeblocks.io/role"  # it says whether the member led when the Pod was saved
 # These belong to one run of a Pod. The API server refuses them in a new one, or they would tie it to its old node.
 _FIELDS_OF_A_RUN = ("nodeName", "activeDeadlineSeconds", "ephemeralContainers", "priority", "preemptionPolicy")
 _logger = logging.getLogger(__name__)
@@ -93,7 +93,7 @@ def is_ready(pod: Body) -> bool:
 def make_saved(claim: Body, pod: Body) -> Saved:
     """Return what the keeper saves of a member: two UIDs, and its Pod with only the fields that a new Pod may have."""
     metadata = pod["metadata"]
-    labels = {key: value for key, value in metadata.get("labels", {}).items() if key != _ROLE_LABEL}
+    labels = {key: value for key, value in metadata.get("labels", {}).items() if key != ROLE_LABEL}
     # With blockOwnerDeletion, some API servers demand a right on the owner, whose kind a data plane does not know.
     owners = [
         {key: value for key, value in owner.items() if key != "blockOwnerDeletion"}

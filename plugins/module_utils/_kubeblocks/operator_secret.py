@@ -22,7 +22,7 @@ from .._kube.cluster_info import (
 )
 from .._kube.compare import contains
 from .._kube.credentials import create_token, find_renewal_reason, parse_token_claims, service_account_path
-from .._kube.errors import ApiError, CredentialError, ModuleError, get_reason, is_access_problem
+from .._kube.errors import ApiError, CredentialError, ModuleError
 from .._kube.objects import Change, collection_path, decode_secret, object_path
 from .._kube.parallel import query_all
 from .._module import Module
@@ -30,11 +30,8 @@ from .context_record import read_record
 from .marks import get_unavailable_contexts, read_marks
 from .operator import get_operator_contexts, list_operator_deployments
 from .rules.operator import TOKEN_KEY, render_kubeconfig, token_key
-from .rules.tokens import is_overdue
-from .tokens import get_token_lifetimes
 
 _DEADLINE = 30.0
-_SHORTEST_LIFETIME = 600  # seconds; API servers refuse to create shorter tokens
 _Result = TypeVar("_Result")
 
 
@@ -100,8 +97,13 @@ def make_secret(namespace: str, name: str, entries: Mapping[str, Mapping[str, st
         "kind": "Secret",
         "metadata": {"namespace": namespace, "name": name},
         "type": "Opaque",
-        "data": {key: base64.b64encode(value.encode()).decode() for key, value in data.items()},
+        "data": _encode(data),
     }
+
+
+def _encode(data: Mapping[str, str]) -> dict[str, str]:
+    """Return the data of a Secret with its values in Base64."""
+    return {key: base64.b64encode(value.encode()).decode() for key, value in data.items()}
 
 
 def is_up_to_date(observed: Mapping[str, Any] | None, secret: Mapping[str, Any]) -> bool:
@@ -120,6 +122,12 @@ def write_secret(client: Client, observed: Mapping[str, Any] | None, secret: dic
     removed = dict.fromkeys((observed.get("data") or {}).keys() - secret["data"].keys())
     version = {"resourceVersion": observed["metadata"]["resourceVersion"]}
     client.patch(object_path(secret), {"metadata": version, "type": secret["type"], "data": removed | secret["data"]})
+
+
+def write_tokens(client: Client, namespace: str, name: str, tokens: Mapping[str, str]) -> None:
+    """Replace the tokens of these contexts in the operator's Secret, and leave the rest as it is. Raises ApiError."""
+    data = {token_key(context): token for context, token in tokens.items()}
+    client.patch(f"{collection_path('v1', 'Secret', namespace)}/{name}", {"data": _encode(data)})
 
 
 def update_credentials(module: Module) -> dict[str, Any]:
@@ -179,41 +187,20 @@ def _update(module: Module) -> dict[str, Any]:
     }
 
 
-def renew_overdue_tokens(module: Module, control_plane: Client) -> bool:
-    """Replace each overdue token of the operator whose data plane responds, and return whether there was one.
+def create_operator_token(
+    module: Module, client: Client, entry: Mapping[str, Any], cluster_uid: str, seconds: int
+) -> str:
+    """Create a token of the operator's ServiceAccount in one data plane, and test that its API server accepts it.
 
-    The CronJob renews a token with that token itself. So it fails for good if a cluster was away until the token
-    expired, and the operator would not start again. ``site`` cannot help while another cluster is dead and not marked.
-    A new token gets the lifetime of the old one. Check mode writes nothing. Raises ApiError for the control plane.
+    ``entry`` is the data plane in the option ``contexts``. ``cluster_uid`` is the UID that was recorded for it, or ""
+    if there is none yet. Raises ApiError, and ModuleError if the context leads to another cluster or refuses the token.
     """
-    namespace = module.params["operator_namespace"]
-    observed = read_operator_secret(control_plane, namespace, module.params["secret"])
-    lifetimes = get_token_lifetimes(decode_secret(observed))
-    overdue = [context for context, token in lifetimes.items() if is_overdue(token)]
-    if observed is None or not overdue:
-        return False
-    contexts = Contexts(module.params)
-    record = read_record(control_plane, namespace) or {}
-
-    def create(context: str) -> str:
-        client = contexts.client(context)
-        require_cluster_uid(client, record[context]["uid"], "create a token")
-        if module.check_mode:
-            return ""
-        seconds = max(int(lifetimes[context]["lifetime"]), _SHORTEST_LIFETIME)
-        return create_token(client, namespace, module.params["service_account"], seconds)
-
-    known = [context for context in overdue if context in contexts.data and context in record]
-    tokens, problems = query_all(known, create, _DEADLINE)
-    for context, problem in problems.items():
-        if is_access_problem(problem):  # a cluster that does not respond is the ordinary case in a failover
-            module.warn(f"{context}: cannot renew the operator's token: {get_reason(problem)}. Run site afterwards.")
-    verb = "would renew" if module.check_mode else "renew"
-    module.display(*(f"{context}: {verb} the operator's token, which the CronJob has missed" for context in tokens))
-    if tokens and not module.check_mode:
-        data = {token_key(context): base64.b64encode(token.encode()).decode() for context, token in tokens.items()}
-        control_plane.patch(object_path(observed), {"data": data})
-    return bool(tokens)
+    if cluster_uid:
+        require_cluster_uid(client, cluster_uid, "create a token")
+    token = create_token(client, module.params["operator_namespace"], module.params["service_account"], seconds)
+    if not entry.get("server"):  # otherwise the operator uses another address
+        _require_accepted(client, token)
+    return token
 
 
 def _make_entry(
@@ -236,11 +223,7 @@ def _make_entry(
         parse_token_claims(token), account_body["metadata"]["uid"] if account_body else "", time.time()
     )
     if reason and not module.check_mode:
-        if recorded.get("uid"):
-            require_cluster_uid(client, recorded["uid"], "create a token")
-        token = create_token(client, namespace, account, params["token_seconds"])
-        if not entry.get("server"):  # otherwise the operator uses another address
-            _require_accepted(client, token)
+        token = create_operator_token(module, client, entry, recorded.get("uid", ""), params["token_seconds"])
     if entry.get("may_be_control_plane") and read_cluster_uid(client) == own_uid:
         endpoint = read_in_cluster_endpoint(client)
     else:

@@ -8,8 +8,8 @@ import secrets
 
 import pytest
 
-from helpers.drains import evict, list_members, read_uid, without_keepers
-from helpers.etcd_repairs import succeed
+from helpers.drains import await_ready_members, evict, list_members, read_pod, read_uid, without_keepers
+from helpers.etcd_repairs import refuse, succeed
 from helpers.labs import inject_faults
 from helpers.nights import Night, follow_status
 from helpers.objects import make_token
@@ -20,6 +20,32 @@ from lab import faults
 from lab.settings import Lab
 
 MINUTES = float(os.environ.get("KUBEBLOCKS_NIGHT_MINUTES", "10"))
+ROLE_LABEL = "kubeblocks.io/role"
+OPERATOR_SECRET = ("-n", "kb-system", "secret", "kubeblocks-contexts")
+
+
+def read_phases(lab: Lab) -> set[str]:
+    """Return the phases that KubeBlocks shows for the Clusters of all databases."""
+    return {*kubectl(lab, "control", "get", "clusters", "-A", "-o", "jsonpath={.items[*].status.phase}").split()}
+
+
+def read_etcd_roles(lab: Lab) -> dict[str, str]:
+    """Map each data plane to the role label of its member of etcd, which is "" if the Pod has none."""
+    pods = {context: read_pod(lab, list_members(context)[0]) for context in MEMBERS}
+    return {context: pod["metadata"]["labels"].get(ROLE_LABEL, "") for context, pod in pods.items()}
+
+
+def read_secret_version(lab: Lab) -> str:
+    """Return the resourceVersion of the operator's Secret, which changes with each write."""
+    return kubectl(lab, "control", "get", *OPERATOR_SECRET, "-o", "jsonpath={.metadata.resourceVersion}")
+
+
+def check_the_day(lab: Lab) -> None:
+    """Check that no row is lost, that status finds no problem, and that KubeBlocks shows all databases as running."""
+    check_rows(lab)
+    assert read_status(lab)["problems"] == []
+    wait_until(lambda: read_phases(lab) == {"Running"}, "the phase Running of all Clusters")
+    assert sorted(read_etcd_roles(lab).values()) == ["follower", "follower", "leader"]
 
 
 @pytest.mark.parametrize("namespace", ["postgresql", "etcd"])
@@ -44,12 +70,36 @@ def test_morning_after_the_tokens_of_two_clusters_have_expired(lab: Lab) -> None
     dead, returned = sorted(MEMBERS.keys() - {await_leader(lab)})
     expired = {f"token-{context}": make_token(-60, 3600) for context in (dead, returned)}
     with inject_faults(lab, faults.Fault(dead, "partition")):
-        secret = ("-n", "kb-system", "secret", "kubeblocks-contexts")
-        kubectl(lab, "control", "patch", *secret, "-p", json.dumps({"stringData": expired}))
+        kubectl(lab, "control", "patch", *OPERATOR_SECRET, "-p", json.dumps({"stringData": expired}))
+        version = read_secret_version(lab)
+        assert "nothing was written" in refuse(lab, "failover", failover_names=[returned])
+        assert f"{returned}: would renew the operator's token" in succeed(lab, "failover", "--check")
+        assert read_secret_version(lab) == version
         assert follow_status(lab) == "failover"
+    await_ready_members(lab)
+    version = read_secret_version(lab)
+    assert f"{dead}: would renew the operator's token" in succeed(lab, "failback", "--check")
+    assert read_secret_version(lab) == version
     assert follow_status(lab) == "failback"
-    check_rows(lab)
-    assert read_status(lab)["problems"] == []
+    check_the_day(lab)
+
+
+@pytest.mark.parametrize("playbook", ["site", "failback"])
+def test_role_labels_that_the_operator_has_missed(lab: Lab, playbook: str) -> None:
+    """Check the labels that are left when the Events of two members have expired before the operator read them."""
+    wait_until(lambda: read_phases(lab) == {"Running"}, "the phase Running of all Clusters")
+    roles = read_etcd_roles(lab)
+    unlabeled, outdated = (context for context, role in roles.items() if role == "follower")
+    for context, change in ((unlabeled, f"{ROLE_LABEL}-"), (outdated, f"{ROLE_LABEL}=leader")):
+        pod = list_members(context)[0]
+        kubectl(lab, context, "label", "--overwrite", "pod", "-n", pod.namespace, pod.name, change)
+    wait_until(lambda: read_phases(lab) != {"Running"}, "another phase of the etcd")
+    wrong_roles = read_etcd_roles(lab)
+    assert f"{unlabeled}: would label the Pod" in succeed(lab, "site", "--check")
+    assert read_etcd_roles(lab) == wrong_roles
+    assert f"{unlabeled}: label the Pod" in succeed(lab, playbook)
+    assert read_etcd_roles(lab) == roles
+    check_the_day(lab)
 
 
 @pytest.mark.timeout(60 * MINUTES + 3000)
@@ -62,5 +112,4 @@ def test_night(lab: Lab) -> None:
     assert follow_status(lab) == "failover"
     faults.heal(lab, None, print)
     assert follow_status(lab) == "failback"
-    check_rows(lab)
-    assert read_status(lab)["problems"] == []
+    check_the_day(lab)

@@ -160,3 +160,13 @@ def _compare_with_member_list(
     if unlisted:
         problems.append(f"not in the member list: {', '.join(unlisted)}")
     return problems
+
+
+def get_role_label(sample: MemberSample) -> str:
+    """Return the role of a member as KubeBlocks names it in a label, or "" if the role is not certain.
+
+    It is only certain if a read through the member has reached the quorum, which a learner refuses.
+    """
+    if not sample["linearizable"] or sample["leader_id"] == "0":
+        return ""
+    return "leader" if sample["member_id"] == sample["leader_id"] else "follower"

@@ -12,6 +12,7 @@ import pytest
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.rules.members import (
     find_alarms,
     find_member_problems,
+    get_role_label,
     parse_member,
     parse_member_state,
 )
@@ -341,3 +342,17 @@ def test_missing_members() -> None:
     pending: Any = {"context": "k8s-1", "pod": "etcd-0", "phase": "Pending", "error": "Pending"}
     assert find_missing_members([pending], 1) == ["k8s-1 etcd-0: Pending"]
     assert find_missing_members([pending | {"error": ""}], 2) == ["1 of 2 Pods exist"]
+
+
+@pytest.mark.parametrize(
+    ("number", "changes", "role"),
+    [
+        (1, {}, "leader"),
+        (2, {}, "follower"),
+        (1, {"linearizable": False}, ""),  # it is cut off, and only believes that it still leads
+        (2, {"linearizable": False}, ""),
+        (2, {"leader_id": "0"}, ""),
+    ],
+)
+def test_role_label(number: int, changes: dict[str, Any], role: str) -> None:
+    assert get_role_label(make_sample(number, **changes)) == role

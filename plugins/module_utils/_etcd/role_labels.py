@@ -1,0 +1,85 @@
+# Private to this collection.
+"""Give the Pods of an etcd the role labels that the operator has missed.
+
+A member reports its role only once, by an Event, and Kubernetes deletes an Event after an hour. If the operator has not
+worked for that long, a Pod keeps a wrong label, or has none. Without the label, KubeBlocks shows the Cluster as Failed
+for good, and does not replace the next Pod of an update.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from http import HTTPStatus
+from typing import Any
+
+from .._kube.client import Client
+from .._kube.cluster_info import require_cluster_uid
+from .._kube.errors import ApiError, get_reason
+from .._kube.parallel import query_all
+from .._kubeblocks.context_record import read_record
+from .._kubeblocks.keeper_pod import ROLE_LABEL
+from .._kubeblocks.marks import connect_unmarked
+from .._kubeblocks.members import query_member
+from .._kubeblocks.roll import get_pod_path
+from .._kubeblocks.rules.database import Database
+from .._module import Module
+from .members import read_member
+from .rules.cluster_object import ETCD
+from .rules.members import get_role_label
+
+_MEMBER_SECONDS = 8.0  # for the answer of one member
+_CLUSTER_SECONDS = 60.0  # for all members of one database in one cluster
+
+
+def update_role_labels(module: Module, databases: Sequence[Database]) -> bool:
+    """Correct the role label of each member of these etcds that works, and return whether a label was wrong.
+
+    Marked clusters are skipped, and a failure in a data plane is a warning. In check mode, nothing is written. Raises
+    ApiError for the control plane.
+    """
+    if not databases:
+        return False
+    clients = connect_unmarked(module)
+    record = read_record(module.client(), module.params["operator_namespace"]) or {}
+
+    def update(context: str) -> bool:
+        client, uid = clients[context], record[context]["uid"]
+        members = [(database, member) for database in databases for member in database.members_in(context)]
+        changes = [_update_label(module, client, uid, database, member) for database, member in members]
+        return any(changes)
+
+    recorded = [context for context in clients if context in record]
+    changes, problems = query_all(recorded, update, _CLUSTER_SECONDS * len(databases))
+    for context, problem in problems.items():
+        module.warn(
+            f"{context}: cannot correct the role labels of etcd: {get_reason(problem).rstrip('.')}. If KubeBlocks "
+            "shows a Cluster as Failed, run site."
+        )
+    return any(changes.values())
+
+
+def _update_label(module: Module, client: Client, cluster_uid: str, database: Database, member: str) -> bool:
+    """Correct the role label of one member, and return whether it was wrong.
+
+    Raises ApiError, and ModuleError if the context does not lead to the cluster with ``cluster_uid``.
+    """
+    path = get_pod_path(database, member)
+    pod: Mapping[str, Any] | None = client.get(path)
+    if pod is None:
+        return False
+    role = get_role_label(query_member(client, pod, ETCD, read_member, _MEMBER_SECONDS))
+    if not role or role == pod["metadata"].get("labels", {}).get(ROLE_LABEL):
+        return False
+    require_cluster_uid(client, cluster_uid, "label a Pod")
+    if not module.check_mode:
+        # The Pod was read before the member was asked. So with its version, a newer label of the operator stays.
+        metadata = {"resourceVersion": pod["metadata"]["resourceVersion"], "labels": {ROLE_LABEL: role}}
+        try:
+            client.patch(path, {"metadata": metadata})
+        except ApiError as problem:
+            if problem.status not in (HTTPStatus.NOT_FOUND, HTTPStatus.CONFLICT):
+                raise
+            return False
+    verb = "would label" if module.check_mode else "label"
+    module.display(f"{client.context}: {verb} the Pod of {member} as {role}, which the operator has missed")
+    return True
