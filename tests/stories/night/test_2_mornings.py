@@ -92,6 +92,7 @@ def test_role_labels_that_the_operator_has_missed(lab: Lab, playbook: str) -> No
     unlabeled, outdated = (context for context, role in roles.items() if role == "follower")
     for context, change in ((unlabeled, f"{ROLE_LABEL}-"), (outdated, f"{ROLE_LABEL}=leader")):
         pod = list_members(context)[0]
+        kubectl(lab, context, "delete", "events", "-n", pod.namespace, "--field-selector=reason=roleProbe")
         kubectl(lab, context, "label", "--overwrite", "pod", "-n", pod.namespace, pod.name, change)
     wait_until(lambda: read_phases(lab) != {"Running"}, "another phase of the etcd")
     wrong_roles = read_etcd_roles(lab)
