@@ -164,10 +164,16 @@ def test_no_pod_is_created_for_another_claim(member: Member) -> None:
 
 
 def test_pod_that_keeps_a_deleted_claim_stays(member: Member) -> None:
+    def is_reported() -> bool:
+        lines = keepers.check_keeper(member.client, member.database, is_marked=False)
+        return any(f"the volume claim of {MEMBER} in {CONTEXT} is being deleted" in line for line in lines)
+
+    assert not is_reported()
     member.client.patch(member.claim_path, HELD)
     member.client.delete(member.claim_path)
     member.end_pod()
     assert member.keep()["status"]["phase"] == "Failed"
+    assert is_reported()
     member.client.patch(member.claim_path, {"metadata": {"finalizers": None}})
 
 

@@ -212,7 +212,18 @@ def check_keeper(client: Client, database: Database, *, is_marked: bool) -> list
         lines.append(f"the keeper in {client.context} does not run. Check Deployment {database.namespace}/{name}")
     elif problem := _read_problem(client, database.namespace, deployment):
         lines.append(f"the keeper in {client.context} {problem}. Remove that cause. If it lacks rights, run site")
-    return lines
+    return lines + [
+        f"the volume claim of {member} in {client.context} is being deleted, so the keeper does not replace its Pod. "
+        "Its data goes with that Pod, unless you give its PersistentVolume the reclaim policy Retain"
+        for member in members
+        if _has_deleted_claim(client, database, member)
+    ]
+
+
+def _has_deleted_claim(client: Client, database: Database, member: str) -> bool:
+    """Return whether a member's claim has been deleted, and only lasts as long as its Pod. Raises ApiError."""
+    claim = client.get(get_claim_path(database, member))
+    return claim is not None and "deletionTimestamp" in claim["metadata"]
 
 
 def _read_problem(client: Client, namespace: str, deployment: Mapping[str, Any]) -> str:
