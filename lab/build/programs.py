@@ -87,6 +87,8 @@ _MODULES = (
 )
 # An S3 store that keeps objects in a folder. Only the tests of backups need it, so no lab builds it.
 S3 = Module("s3", {"versitygw": "github.com/versity/versitygw/cmd/versitygw"}, 60)
+# Only the test of the alert about the operator's tokens needs it.
+STATE_METRICS = Module("statemetrics", {"kube-state-metrics": "k8s.io/kube-state-metrics/v2"}, 150)
 # Only for labs with KubeBlocks 0.9.0.
 _PROGRAMS_09 = {name: f"github.com/apecloud/kubeblocks/cmd/{name}" for name in ("manager", "dataprotection", "lorry")}
 KUBEBLOCKS_09 = Module("kubeblocks09", {**_PROGRAMS_09, "shell2http": "./shell2http"}, 200)

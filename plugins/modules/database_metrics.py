@@ -13,6 +13,7 @@ author:
 description:
   - Runs an exporter beside each member of a PostgreSQL.
   - Creates PodMonitors and a PrometheusRule in each data plane that has their CRDs, and returns the same as plain files.
+  - Creates that PrometheusRule in the control plane too if it has the CRD, for the alert about the operator's tokens.
   - Data planes that are marked as unavailable are skipped. No member is restarted.
 extends_documentation_fragment:
   - kubeblocks.multicluster._auth
@@ -143,9 +144,10 @@ Body = dict[str, Any]
 def run(module: Module) -> dict[str, Any]:
     """Write the exporters, NetworkPolicies and Prometheus objects to each data plane that is not marked.
 
-    If the option ``enabled`` is false, these objects are deleted instead. Returns ``changed``, ``objects``, the
-    contents of ``files`` for a plain Prometheus, and as ``without_operator`` the data planes that lack the CRDs of the
-    Prometheus Operator. Raises ModuleError if an object belongs to somebody else, or if an exporter does not start.
+    The control plane gets the rules too. If the option ``enabled`` is false, these objects are deleted instead. Returns
+    ``changed``, ``objects``, the contents of ``files`` for a plain Prometheus, and as ``without_operator`` the data
+    planes that lack the CRDs of the Prometheus Operator. Raises ModuleError if an object belongs to somebody else, or
+    if an exporter does not start.
     """
     params, control, clients = module.params, module.client(), connect_unmarked(module)
     if params["enabled"]:
@@ -153,15 +155,17 @@ def run(module: Module) -> dict[str, Any]:
     clusters = {key: each for key, each in list_clusters(control).items() if key in params["databases"]}
     overdue = _read_overdue_times(module, clients) if params["enabled"] else {}
     rules = prometheus.make_rules(params["alerts"], params["runbook_url"], overdue)
-    of_operator = prometheus.make_objects(
-        params["operator_namespace"], _SOURCES, params["namespaces"], rules, params["labels"]
-    )
+    rule_object = prometheus.make_rule_object(params["operator_namespace"], rules, params["labels"])
+    monitors = prometheus.make_monitors(params["operator_namespace"], _SOURCES, params["namespaces"], params["labels"])
+    of_operator = [*monitors, rule_object]
     lacking = [name for name, client in clients.items() if not _has_operator(client, of_operator)]
     exporters = {name: _list_exporters(name, clusters, params["image"]) for name in clients}
     plan, steps = _plan_writes if params["enabled"] else _plan_removals, Writes()
     for name, client in clients.items():
         bodies = _list_policies(name, clusters, params["prometheus_namespace"]) + exporters[name]
         steps += [(client, step) for step in plan(client, bodies + ([] if name in lacking else of_operator))]
+    if _has_operator(control, [rule_object]):
+        steps += [(control, step) for step in plan(control, [rule_object])]
     if not module.check_mode:
         write_steps(steps)
         for name, bodies in exporters.items() if params["enabled"] else ():

@@ -4,17 +4,20 @@ from __future__ import annotations
 
 import json
 import subprocess
+import tempfile
 from collections.abc import Mapping
 from pathlib import Path
 from typing import Any
 from urllib.parse import urlencode
 
+from helpers.local_etcd import find_free_ports
 from helpers.playbooks import kubectl
+from helpers.waiting import wait_for
 from lab.build.debian import busybox
 from lab.build.debian13 import EXPORTER, PROMETHEUS, PROMTOOL
 from lab.build.oci import NOBODY, Image, build_image
 from lab.build.postgresql import EXPORTER_IMAGE
-from lab.build.programs import go
+from lab.build.programs import STATE_METRICS, build, go
 from lab.cluster import machine
 from lab.settings import Lab
 from lab.system import run
@@ -75,6 +78,31 @@ def ask(lab: Lab, query: str) -> list[tuple[dict[str, str], float]]:
     url = f"http://127.0.0.1:9090/api/v1/query?{urlencode({'query': query})}"
     answer = json.loads(kubectl(lab, WATCHED, "exec", "-n", _NAMESPACE, "prometheus", "--", "wget", "-qO-", url))
     return [(each["metric"], float(each["value"][1])) for each in answer["data"]["result"]]
+
+
+def read_cron_job_series(lab: Lab) -> dict[str, float]:
+    """Run kube-state-metrics for the CronJobs of the control plane, and return the value of each series.
+
+    A key is the name of a series with its labels, in the notation of Prometheus.
+    """
+    port, own_port = find_free_ports(2)
+    options = ["--resources=cronjobs", "--kubeconfig=/dev/stdin", "--host=127.0.0.1", f"--port={port}"]
+    options += ["--telemetry-host=127.0.0.1", f"--telemetry-port={own_port}"]
+    command = ["setpriv", "--pdeathsig=KILL", str(build(STATE_METRICS, print) / "kube-state-metrics"), *options]
+    scrape = ["curl", "-s", "--noproxy", "*", f"http://127.0.0.1:{port}/metrics"]
+    with tempfile.TemporaryFile("w+") as kubeconfig:
+        kubeconfig.write(kubectl(lab, "control", "config", "view", "--minify", "--flatten"))
+        kubeconfig.flush()
+        with subprocess.Popen(command, stdin=kubeconfig) as process:
+            try:
+                text = wait_for(
+                    lambda: subprocess.run(scrape, capture_output=True, text=True, check=False).stdout,
+                    lambda text: "kube_cronjob_created{" in text,
+                )
+            finally:
+                process.kill()
+    samples = [line.rpartition(" ") for line in text.splitlines() if not line.startswith("#")]
+    return {series: float(value) for series, _space, value in samples}
 
 
 def list_alerts(lab: Lab, query: str = "ALERTS") -> set[str]:

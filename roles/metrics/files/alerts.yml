@@ -102,6 +102,18 @@
   annotations:
     summary: "A certificate of {{ $labels.issued_for }} has less than a quarter of its life left. Run site."
 
+# The CronJob renews each token at half of its life, and fails if it cannot. Only the control plane has these series.
+- alert: OperatorTokenIsNotRenewed
+  expr: >-
+    time() - (
+      max by (namespace) (kube_cronjob_status_last_successful_time{cronjob="kubeblocks-token-renewal"})
+      or max by (namespace) (kube_cronjob_created{cronjob="kubeblocks-token-renewal"})
+    ) > 30 * 60
+  for: 5m
+  labels: {severity: warning}
+  annotations:
+    summary: "The CronJob that renews the operator's tokens has not succeeded for {{ $value | humanizeDuration }}. Run status."
+
 - alert: PatroniIsPaused
   expr: max by (kubeblocks_database) (patroni_is_paused{kubeblocks_database!=""}) == 1
   for: 5m

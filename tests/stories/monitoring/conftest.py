@@ -30,8 +30,9 @@ def store(empty_lab: Lab, tmp_path_factory: pytest.TempPathFactory) -> S3Store:
 def lab(empty_lab: Lab, store: S3Store, files: Path) -> Iterator[Lab]:
     """Provide a lab with a PostgreSQL, a Prometheus in k8s-1, and the CRDs of the Prometheus Operator in k8s-2.
 
-    Clients write to the PostgreSQL, and it has backups in the store.
+    The control plane has these CRDs too. Clients write to the PostgreSQL, and it has backups in the store.
     """
-    prometheus.install_crds(empty_lab, "k8s-2")
+    for context in ("control", "k8s-2"):
+        prometheus.install_crds(empty_lab, context)
     with watched(empty_lab, store, files) as made:
         yield made

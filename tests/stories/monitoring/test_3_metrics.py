@@ -61,6 +61,8 @@ def test_operator_gets_the_same(lab: Lab, files: Path) -> None:
     selection = ("-n", "kb-system", "-l", "release=monitoring", "-o", "json")
     *monitors, rule = json.loads(kubectl(lab, "k8s-2", "get", "podmonitors,prometheusrules", *selection))["items"]
     assert rule["spec"] == yaml.safe_load((files / "rules.yml").read_text()) and len(monitors) == 5
+    in_control = json.loads(kubectl(lab, "control", "get", "podmonitors,prometheusrules", *selection))["items"]
+    assert [each["spec"] for each in in_control] == [rule["spec"]]
     for monitor in monitors:
         selector = monitor["spec"]["selector"]
         labels = [*map("=".join, selector["matchLabels"].items()), selector["matchExpressions"][0]["key"]]
@@ -161,6 +163,38 @@ def test_alert_fires_in_the_last_quarter_of_a_certificate(lab: Lab, files: Path,
     prometheus.check_rules(tmp_path, {"interval": "1m", "promql_expr_test": checks})
 
 
+@pytest.mark.parametrize(
+    ("last_success", "firing_minutes"),
+    [
+        pytest.param("0x9 600x9 1200x9 1800x9 2400x9 3000x9 3600x9", (), id="each run succeeds"),
+        pytest.param("0x9 600x49 3600x9", (47, 59), id="it fails for 50 minutes"),
+        pytest.param("", (37, 47, 59, 62), id="it has never succeeded"),
+    ],
+)
+def test_alert_fires_if_tokens_are_not_renewed(
+    lab: Lab, files: Path, last_success: str, firing_minutes: tuple[int, ...]
+) -> None:
+    """Check with promtool when the alert fires for the series that kube-state-metrics has of the real CronJob.
+
+    The clock of promtool begins in 1970, so the series get other values. ``last_success`` has one for each minute.
+    """
+    succeeded = "kube_cronjob_status_last_successful_time"
+    real = wait_for(
+        lambda: prometheus.read_cron_job_series(lab),
+        lambda found: any(series.startswith(succeeded) for series in found),
+        timeout=660,
+        pause=20,
+    )
+    values = {"kube_cronjob_created": "0x69", succeeded: last_success}
+    inputs = [{"series": each, "values": text} for each in real if (text := values.get(each.partition("{")[0]))]
+    firing = 'count(ALERTS{alertname="OperatorTokenIsNotRenewed", alertstate="firing"}) or vector(0)'
+    checks = [
+        {"expr": firing, "eval_time": f"{minute}m", "exp_samples": [{"value": int(minute in firing_minutes)}]}
+        for minute in (29, 37, 47, 59, 62)
+    ]
+    prometheus.check_rules(files, {"interval": "1m", "input_series": inputs, "promql_expr_test": checks})
+
+
 def test_turning_it_off_deletes_all(lab: Lab) -> None:
     def list_parts() -> list[str]:
         return [each for each in list_everything(lab) if "exporter" in each]
@@ -168,4 +202,5 @@ def test_turning_it_off_deletes_all(lab: Lab) -> None:
     assert list_parts()
     succeed(lab, "site", *ONLY_METRICS, metrics_enabled=False)
     wait_for(list_parts, lambda found: not found)
-    assert kubectl(lab, "k8s-2", "get", "podmonitors,prometheusrules", "-A", "-o", "name") == ""
+    for context in ("control", "k8s-2"):
+        assert kubectl(lab, context, "get", "podmonitors,prometheusrules", "-A", "-o", "name") == ""

@@ -126,22 +126,29 @@ def make_rules(alerts: Sequence[Mapping[str, Any]], page: str, overdue: Mapping[
     return {"groups": [{"name": _NAME, "interval": _INTERVAL, "rules": rules}]}
 
 
-def make_objects(
-    namespace: str, sources: Sequence[Source], namespaces: Sequence[str], rules: Body, labels: Mapping[str, Any]
+def make_monitors(
+    namespace: str, sources: Sequence[Source], namespaces: Sequence[str], labels: Mapping[str, Any]
 ) -> list[Body]:
-    """Return a PodMonitor for each source and one PrometheusRule, for the Prometheus Operator.
+    """Return a PodMonitor for each source, for the Prometheus Operator.
 
-    The objects are in ``namespace``, and get the user's ``labels``. ``namespaces`` are those of the databases, and
-    ``rules`` is the result of ``make_rules``.
+    The objects are in ``namespace``, and get the user's ``labels``. ``namespaces`` are those of the databases.
     """
+    return [
+        _make_object("PodMonitor", namespace, f"{_NAME}-{each.name}", labels, _make_monitor(each, namespaces))
+        for each in sources
+    ]
 
-    def make(kind: str, name: str, spec: Body) -> Body:
-        texts = {key: str(value) for key, value in labels.items()}
-        metadata = {"namespace": namespace, "name": name, "labels": {**texts, **OWN_LABELS}}
-        return {"apiVersion": API_VERSION, "kind": kind, "metadata": metadata, "spec": spec}
 
-    monitors = [make("PodMonitor", f"{_NAME}-{each.name}", _make_monitor(each, namespaces)) for each in sources]
-    return [*monitors, make("PrometheusRule", _NAME, rules)]
+def make_rule_object(namespace: str, rules: Body, labels: Mapping[str, Any]) -> Body:
+    """Return the PrometheusRule in this namespace with the user's ``labels``, from the result of ``make_rules``."""
+    return _make_object("PrometheusRule", namespace, _NAME, labels, rules)
+
+
+def _make_object(kind: str, namespace: str, name: str, labels: Mapping[str, Any], spec: Body) -> Body:
+    """Return an object of the Prometheus Operator that has the user's labels and our own."""
+    texts = {key: str(value) for key, value in labels.items()}
+    metadata = {"namespace": namespace, "name": name, "labels": {**texts, **OWN_LABELS}}
+    return {"apiVersion": API_VERSION, "kind": kind, "metadata": metadata, "spec": spec}
 
 
 def _make_monitor(source: Source, namespaces: Sequence[str]) -> Body:
