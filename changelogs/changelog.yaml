@@ -46,7 +46,7 @@ releases:
         - "``uninstall`` also protects databases that only the data planes know. A new control plane only believes copies in
           ``kubeblocks_database_namespaces``."
         - "``status`` says what is wrong and what to do, ``endpoints`` shows the addresses, and ``switchover`` moves a primary or a leader."
-        - With ``metrics_enabled``, Prometheus gets the metrics of PostgreSQL, Patroni, etcd, HAProxy and the backups, and fourteen alerts.
+        - With ``metrics_enabled``, Prometheus gets the metrics of PostgreSQL, Patroni, etcd, HAProxy and the backups, and fifteen alerts.
           ``status`` also writes a page with a map of the clusters (``report_html``), and JSON (``report_json``).
         - "``failover`` lets the operator go on without a dead cluster, ``failback`` takes it back, and ``drill`` rehearses both.
           ``replace_control_plane`` lets a new cluster take over the databases of a lost control plane."
