@@ -29,7 +29,6 @@ from .mark_record import make_marks
 from .missing_pods import list_restored_by_mark
 from .operator_state import make_facts, select_reachable
 from .operator_update import HELM, UpdateMethod
-from .overdue_tokens import create_new_tokens, store_new_tokens
 from .plan import (
     FailoverPlan,
     collect_health,
@@ -46,6 +45,7 @@ from .returning import connect_survivors
 from .rollback import roll_back_on_error, undo_failed_rollout
 from .rules.mark import MAINTENANCE, check_mark
 from .stand_in_services import StandInPlan, apply_stand_ins, plan_stand_ins
+from .tokens import create_new_tokens, store_new_tokens
 
 _QUERY_TIMEOUT = 6.0
 _ADVICE = "Check the operator's log. It cannot work while a dead context is not marked."

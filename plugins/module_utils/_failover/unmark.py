@@ -31,7 +31,6 @@ from .member_states import describe_changes_while_marked, remove_ended_pods
 from .operator_state import select_reachable
 from .operator_update import UpdateMethod
 from .orphans import adopt_orphans, delete_orphans, list_kubeblocks_objects, read_clusters
-from .overdue_tokens import create_new_tokens, store_new_tokens
 from .plan import (
     FailoverPlan,
     collect_health,
@@ -51,6 +50,7 @@ from .rollback import roll_back_on_error, undo_failed_rollout
 from .rules.orphans import Orphan, find_orphans
 from .rules.unmark import ADOPT, DELETE, check_unmark
 from .stand_in_services import StandInPlan, apply_stand_ins, plan_stand_ins
+from .tokens import create_new_tokens, store_new_tokens
 
 _PAUSE, _ANSWER_SECONDS = 2.0, 20.0
 _NO_ANSWER = " (unknown, because it has not answered)"

@@ -198,9 +198,22 @@ def create_operator_token(
     if cluster_uid:
         require_cluster_uid(client, cluster_uid, "create a token")
     token = create_token(client, module.params["operator_namespace"], module.params["service_account"], seconds)
-    if not entry.get("server"):  # otherwise the operator uses another address
-        _require_accepted(client, token)
+    # Proxies like Rancher's refuse all tokens but their own. With ``server``, the operator uses another address.
+    if not entry.get("server") and is_refused(client, token):
+        raise ModuleError(
+            f"{client.context}: cannot use {client.server} for the operator: it refuses tokens of ServiceAccounts. Use "
+            "a context that leads to the API server itself. In Rancher, this is the authorized cluster endpoint."
+        )
     return token
+
+
+def is_refused(client: Client, token: str) -> bool:
+    """Return whether the API server of this client refuses a token as invalid. Raises ApiError for other failures."""
+    try:
+        read_version(client.with_token(token))
+    except CredentialError:
+        return True
+    return False
 
 
 def _make_entry(
@@ -233,17 +246,6 @@ def _make_entry(
         "token": token if not (reason and module.check_mode) else "",
         "reason": reason,
     }
-
-
-def _require_accepted(client: Client, token: str) -> None:
-    """Raise ModuleError if the API server refuses the token, as proxies like Rancher's do with all but their own."""
-    try:
-        read_version(client.with_token(token))
-    except CredentialError as problem:
-        raise ModuleError(
-            f"{client.context}: cannot use {client.server} for the operator: it refuses tokens of ServiceAccounts. Use "
-            "a context that leads to the API server itself. In Rancher, this is the authorized cluster endpoint."
-        ) from problem
 
 
 def _make_token_result(context: str, answer: Mapping[str, Any]) -> dict[str, Any]:

@@ -52,7 +52,7 @@ def find_overdue_tokens(tokens: Mapping[str, Mapping[str, float]], marked: Colle
     the operator does not use their tokens, and ``failback`` renews them.
     """
     return [
-        f"the operator's token for {context} {describe_end(token['left'])}. Run site, which renews it"
+        f"the operator's token for {context} {describe_end(token['left'])}. Run site when all unmarked clusters respond"
         for context, token in tokens.items()
         if context not in marked and is_overdue(token)
     ]
