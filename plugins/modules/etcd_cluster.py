@@ -221,23 +221,31 @@ from functools import partial
 from typing import Any
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._coordinators import require_usable_version
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._engines import list_tls_copies
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._engines import (
+    list_tls_copies,
+    read_named_databases,
+)
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.addresses import update_peer_urls
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.cluster import (
     apply_cluster,
-    correct_roles,
     require_features,
     require_requested_tls,
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.configured import apply_settings
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.ports import require_closed_ports
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.role_labels import update_role_labels
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.rules.members import choose_new_role_label
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.tls import (
     create_certificates,
     update_certificates,
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.update import update_version
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._execute import run_module
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._health.members import check_members
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._health.members import (
+    MembersState,
+    check_members,
+    read_members_state,
+)
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ModuleError
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.exposure import (
     CLOUDS,
@@ -313,20 +321,35 @@ def run(module: Module) -> dict[str, Any]:
         return apply_cluster(module, sign)
     if params["version"]:
         require_usable_version(module.client(), key, params["version"])
-    applied = join_results(correct_roles(module), update_version(module), apply_cluster(module, sign))
+    before = read_members_state(params | _WAIT)
+    applied = join_results(_correct_role_labels(module, before), update_version(module), apply_cluster(module, sign))
     applied = join_results(update_certificates(module, list_tls_copies), applied)
-    applied = _await_members(module, key, applied)
+    applied = _await_members(module, key, applied, before)
     return join_results(applied, apply_settings(module), save_copies(module), require_closed_ports(module))
 
 
-def _await_members(module: Module, key: str, applied: dict[str, Any]) -> dict[str, Any]:
+def _correct_role_labels(module: Module, state: MembersState) -> dict[str, Any]:
+    """Correct the role labels that are wrong in this state of the members, and return ``changed``.
+
+    The phase of the Cluster says nothing about them, because an operator that misses labels does not update it either.
+    """
+    if not any(choose_new_role_label(sample) for sample in state.samples):
+        return {"changed": False}
+    databases = read_named_databases(module.client(), [f"{module.params['namespace']}/{module.params['name']}"])
+    return {"changed": update_role_labels(module, databases)}
+
+
+def _await_members(module: Module, key: str, applied: dict[str, Any], before: MembersState) -> dict[str, Any]:
     """Write moved peer addresses into the member list, and wait until all members of the etcd work.
+
+    ``before`` is the state of the members at the start of the run. If nothing was changed, they are not asked again.
 
     Returns the result ``applied`` with these changes added. Raises ModuleError if the etcd is not healthy after the
     timeout, except in check mode.
     """
     moved = update_peer_urls(module)
-    members = check_members(module, module.params | _WAIT)
+    is_changed = applied["changed"] or bool(moved and moved["changed"])
+    members = check_members(module, module.params | _WAIT, None if is_changed else before)
     if moved is None:  # etcd had no quorum, and may have got one during that wait
         moved = update_peer_urls(module)
         if moved and moved["changed"]:

@@ -15,7 +15,6 @@ from .._kube.lines import APPS, ETCD_SETTINGS, POD_SETTINGS, TLS
 from .._kube.objects import Change, collection_path, object_path, plan_changes, summarize_steps
 from .._kube.quantities import parse_size
 from .._kubeblocks.cluster_copies import require_unused_name
-from .._kubeblocks.clusters import get_cluster_phase, split_databases
 from .._kubeblocks.definitions import require_version, wait_for_definition
 from .._kubeblocks.protection import check_protection, finish_deletion
 from .._kubeblocks.rules.cluster_object import get_storage, parse_database
@@ -28,10 +27,8 @@ from .._module import Module, join_results
 from .._report import select_blocking
 from .pod_settings import prepare_pod_settings, require_unmarked
 from .ports import close_ports
-from .role_labels import update_role_labels
 from .rules.cluster_changes import require_safe_change, require_same_tls
 from .rules.cluster_object import (
-    ETCD,
     add_pod_settings,
     keep_other_settings,
     make_cluster,
@@ -75,18 +72,6 @@ def require_requested_tls(module: Module) -> None:
     observed = module.client().get(object_path(desired))
     if observed and any(each["name"] == "etcd" for each in observed["spec"].get("componentSpecs") or []):
         require_same_tls(observed, desired)
-
-
-def correct_roles(module: Module) -> dict[str, Any]:
-    """Correct the role labels of an etcd that exists and whose Cluster is not Running, and return ``changed``.
-
-    KubeBlocks does not finish any change while a label is missing. Raises ApiError.
-    """
-    observed = module.client().get(object_path(make_cluster(module.params)))
-    if observed is None or get_cluster_phase(observed) == "Running":
-        return {"changed": False}
-    databases = split_databases({observed["metadata"]["name"]: observed}, (ETCD,)).supported
-    return {"changed": update_role_labels(module, databases)}
 
 
 def apply_cluster(module: Module, create_certificates: Callable[[dict[str, Any]], dict[str, Any]]) -> dict[str, Any]:

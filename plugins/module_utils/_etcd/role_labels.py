@@ -8,9 +8,10 @@ for good, and does not replace the next Pod of an update.
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+import time
+from collections.abc import Sequence
 from http import HTTPStatus
-from typing import Any
+from typing import NamedTuple
 
 from .._kube.client import Client
 from .._kube.cluster_info import require_cluster_uid
@@ -25,10 +26,20 @@ from .._kubeblocks.rules.database import Database
 from .._module import Module
 from .members import read_member
 from .rules.cluster_object import ETCD
-from .rules.members import get_role_label
+from .rules.members import choose_new_role_label
 
 _MEMBER_SECONDS = 8.0  # for the answer of one member
 _CLUSTER_SECONDS = 60.0  # for all members of one database in one cluster
+# KubeBlocks asks a member every five seconds, and only reports a change. So it would never correct a label that was
+# written for a role that has lasted less than that.
+_SETTLE_SECONDS = 10.0
+
+
+class _NewLabel(NamedTuple):
+    """Hold the role label that a Pod should get, and the resourceVersion at which the Pod had another one."""
+
+    role: str
+    pod_version: str
 
 
 def update_role_labels(module: Module, databases: Sequence[Database]) -> bool:
@@ -59,27 +70,34 @@ def update_role_labels(module: Module, databases: Sequence[Database]) -> bool:
 
 
 def _update_label(module: Module, client: Client, cluster_uid: str, database: Database, member: str) -> bool:
-    """Correct the role label of one member, and return whether it was wrong.
+    """Correct the role label of one member if it stays wrong for ten seconds, and return whether it was so.
 
     Raises ApiError, and ModuleError if the context does not lead to the cluster with ``cluster_uid``.
     """
-    path = get_pod_path(database, member)
-    pod: Mapping[str, Any] | None = client.get(path)
-    if pod is None:
+    first = _read_new_label(client, database, member)
+    if first is None:
         return False
-    role = get_role_label(query_member(client, pod, ETCD, read_member, _MEMBER_SECONDS))
-    if not role or role == pod["metadata"].get("labels", {}).get(ROLE_LABEL):
+    time.sleep(_SETTLE_SECONDS)
+    new = _read_new_label(client, database, member)
+    if new is None or new.role != first.role:
         return False
     require_cluster_uid(client, cluster_uid, "label a Pod")
     if not module.check_mode:
         # The Pod was read before the member was asked. So with its version, a newer label of the operator stays.
-        metadata = {"resourceVersion": pod["metadata"]["resourceVersion"], "labels": {ROLE_LABEL: role}}
+        metadata = {"resourceVersion": new.pod_version, "labels": {ROLE_LABEL: new.role}}
         try:
-            client.patch(path, {"metadata": metadata})
+            client.patch(get_pod_path(database, member), {"metadata": metadata})
         except ApiError as problem:
             if problem.status not in (HTTPStatus.NOT_FOUND, HTTPStatus.CONFLICT):
                 raise
             return False
     verb = "would label" if module.check_mode else "label"
-    module.display(f"{client.context}: {verb} the Pod of {member} as {role}, which the operator has missed")
+    module.display(f"{client.context}: {verb} the Pod of {member} as {new.role}, which the operator has missed")
     return True
+
+
+def _read_new_label(client: Client, database: Database, member: str) -> _NewLabel | None:
+    """Ask a member for its role, and return the label that its Pod lacks, or None. Raises ApiError."""
+    pod = client.get(get_pod_path(database, member))
+    role = choose_new_role_label(query_member(client, pod, ETCD, read_member, _MEMBER_SECONDS)) if pod else ""
+    return _NewLabel(role, pod["metadata"]["resourceVersion"]) if role else None

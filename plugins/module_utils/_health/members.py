@@ -107,18 +107,20 @@ def _read_control_plane(contexts: Contexts, params: Mapping[str, Any]) -> tuple[
         return None, [], [str(problem)]
 
 
-def check_members(module: Module, params: Mapping[str, Any]) -> dict[str, Any]:
+def check_members(module: Module, params: Mapping[str, Any], known: MembersState | None = None) -> dict[str, Any]:
     """Check whether the members form one healthy database, once or, with the option ``wait``, until they do.
 
     A line is displayed whenever the problems change. ``params`` and the result are those of the module
     ``database_members_info``. A timeout raises no error: the result then has ``problems``, and ``healthy`` is false. If
     only the Cluster's phase is missing, that is a problem for Updating, and otherwise a warning.
+
+    ``known`` is a state that the caller has just read, which then serves as the first one.
     """
     is_waiting = params["wait"] and not module.check_mode
     states: list[MembersState] = []
 
     def missing() -> list[str]:
-        state = read_members_state(params)
+        state = known if known and not states else read_members_state(params)
         states[:] = [state]
         if params["wait_phase"] and not state.is_settled:
             return [*state.problems, f"KubeBlocks reports phase {state.phase or 'unknown'}"]

@@ -13,7 +13,9 @@ from .._kube.errors import ApiError
 from .._kube.networks import is_host
 from .._kube.objects import collection_path
 from .._kube.ownership import make_selector
+from .._report import make_line
 from .credentials import CREDENTIALS_SECRET_OPTION
+from .keeper_pod import ROLE_LABEL
 from .rules.database import Database
 from .rules.members import MemberSample, MemberState, get_pod_phase, is_evicted
 
@@ -84,6 +86,8 @@ def query_member(
         "members": [],
         "error": "",
     }
+    if (label := pod["metadata"].get("labels", {}).get(ROLE_LABEL)) is not None:
+        sample["role_label"] = make_line(label)
     if not all(is_host(address) for address in (sample["address"], sample["node_address"]) if address):
         sample["address"] = sample["node_address"] = ""
         sample["phase"] = "its cluster reports something that is no address"

@@ -84,21 +84,46 @@ def test_morning_after_the_tokens_of_two_clusters_have_expired(lab: Lab) -> None
     check_the_day(lab)
 
 
-@pytest.mark.parametrize("playbook", ["site", "failback"])
-def test_role_labels_that_the_operator_has_missed(lab: Lab, playbook: str) -> None:
-    """Check the labels that are left when the Events of two members have expired before the operator read them."""
-    wait_until(lambda: read_phases(lab) == {"Running"}, "the phase Running of all Clusters")
+def test_morning_after_a_token_was_revoked(lab: Lab) -> None:
+    """Check a morning on which one cluster is dead, and the operator's ServiceAccount in another one was deleted."""
+    dead, revoked = sorted(MEMBERS.keys() - {await_leader(lab)})
+    account = ("-n", "kb-system", "serviceaccount", "kubeblocks-operator")
+    with inject_faults(lab, faults.Fault(dead, "partition")):
+        kubectl(lab, revoked, "delete", *account)
+        try:
+            refusal = refuse(lab, "failover")
+        finally:
+            kubectl(lab, revoked, "create", *account)
+        assert f"{revoked}: cannot renew the operator's token" in refusal and "no mark was changed" in refusal
+        assert follow_status(lab) == "failover"
+    assert follow_status(lab) == "failback"
+    check_the_day(lab)
+
+
+@pytest.mark.parametrize(
+    ("playbook", "change", "phase"),
+    [
+        ("site", f"{ROLE_LABEL}-", "Failed"),
+        ("site", f"{ROLE_LABEL}=leader", "Running"),
+        ("failback", f"{ROLE_LABEL}-", "Failed"),
+    ],
+    ids=["site for a missing label", "site for an outdated label", "failback"],
+)
+def test_role_label_that_the_operator_has_missed(lab: Lab, playbook: str, change: str, phase: str) -> None:
+    """Check the label that is left when the Event of a member has expired before the operator read it."""
+    check_the_day(lab)
     roles = read_etcd_roles(lab)
-    unlabeled, outdated = (context for context, role in roles.items() if role == "follower")
-    for context, change in ((unlabeled, f"{ROLE_LABEL}-"), (outdated, f"{ROLE_LABEL}=leader")):
-        pod = list_members(context)[0]
-        kubectl(lab, context, "delete", "events", "-n", pod.namespace, "--field-selector=reason=roleProbe")
-        kubectl(lab, context, "label", "--overwrite", "pod", "-n", pod.namespace, pod.name, change)
-    wait_until(lambda: read_phases(lab) != {"Running"}, "another phase of the etcd")
+    context = next(context for context, role in roles.items() if role == "follower")
+    pod = list_members(context)[0]
+    kubectl(lab, context, "delete", "events", "-n", pod.namespace, "--field-selector=reason=roleProbe")
+    kubectl(lab, context, "label", "--overwrite", "pod", "-n", pod.namespace, pod.name, change)
+    wait_until(lambda: phase in read_phases(lab), f"the phase {phase} of the etcd")
+    is_advised = any("although all its members work. Run site" in line for line in read_status(lab)["summary"])
+    assert is_advised == (phase == "Failed")
     wrong_roles = read_etcd_roles(lab)
-    assert f"{unlabeled}: would label the Pod" in succeed(lab, "site", "--check")
-    assert read_etcd_roles(lab) == wrong_roles
-    assert f"{unlabeled}: label the Pod" in succeed(lab, playbook)
+    assert f"{context}: would label the Pod" in succeed(lab, "site", "--check")
+    assert read_etcd_roles(lab) == wrong_roles != roles
+    assert f"{context}: label the Pod" in succeed(lab, playbook)
     assert read_etcd_roles(lab) == roles
     check_the_day(lab)
 

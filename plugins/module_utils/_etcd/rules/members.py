@@ -162,11 +162,12 @@ def _compare_with_member_list(
     return problems
 
 
-def get_role_label(sample: MemberSample) -> str:
-    """Return the role of a member as KubeBlocks names it in a label, or "" if the role is not certain.
+def choose_new_role_label(sample: MemberSample) -> str:
+    """Return the role label that a member's Pod should get, or "" if its label is right or its role is not certain.
 
-    It is only certain if a read through the member has reached the quorum, which a learner refuses.
+    The role is only certain if a read through the member has reached the quorum, which a learner refuses.
     """
     if not sample["linearizable"] or sample["leader_id"] == "0":
         return ""
-    return "leader" if sample["member_id"] == sample["leader_id"] else "follower"
+    role = "leader" if sample["member_id"] == sample["leader_id"] else "follower"
+    return "" if role == sample.get("role_label") else role

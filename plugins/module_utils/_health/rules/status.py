@@ -210,7 +210,10 @@ def _diagnose(status: DatabaseStatus, unreachable: Collection[str]) -> list[str]
         for pod in database.pods
         if pod not in known
     ]
-    if not any(sample["linearizable"] for sample in status.counted):
+    working = {each["pod"] for each in status.counted if each["linearizable"]}
+    if status.phase == "Failed" and working and working == {*database.pods}:
+        lines.append("KubeBlocks shows it as Failed, although all its members work. Run site")
+    if not working:
         restore = f"run restore --check -e kubeblocks_database={status.name}"
         lines.insert(0, f"it cannot write. Repair its clusters. If most members are lost for good, {restore}")
     return lines

@@ -72,6 +72,7 @@ class MemberSample(MemberState):
     phase: str  # the state of the Pod as get_pod_phase gives it, or why the member did not respond
     address: str
     node_address: str
+    role_label: NotRequired[str]  # the role that KubeBlocks has written on its Pod, if any
     error: str  # why the member was not asked or did not respond; empty if it responded
 
 

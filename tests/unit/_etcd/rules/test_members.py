@@ -10,9 +10,9 @@ from typing import Any, cast
 import pytest
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.rules.members import (
+    choose_new_role_label,
     find_alarms,
     find_member_problems,
-    get_role_label,
     parse_member,
     parse_member_state,
 )
@@ -349,10 +349,12 @@ def test_missing_members() -> None:
     [
         (1, {}, "leader"),
         (2, {}, "follower"),
+        (2, {"role_label": "leader"}, "follower"),
+        (2, {"role_label": "follower"}, ""),
         (1, {"linearizable": False}, ""),  # it is cut off, and only believes that it still leads
         (2, {"linearizable": False}, ""),
         (2, {"leader_id": "0"}, ""),
     ],
 )
 def test_role_label(number: int, changes: dict[str, Any], role: str) -> None:
-    assert get_role_label(make_sample(number, **changes)) == role
+    assert choose_new_role_label(make_sample(number, **changes)) == role

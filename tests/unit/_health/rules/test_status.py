@@ -253,3 +253,10 @@ def test_site_is_not_advised_first_while_it_refuses_to_run(third: Any, marked: l
     late = "a certificate expires in 9 days. Run site, which renews it"
     actions = list_actions([replace(status, advice=["it is slow"])], states, [late])
     assert len(actions) > 1 and actions[position] == late
+
+
+@pytest.mark.parametrize(("phase", "third", "count"), [("Failed", {}, 1), ("Running", {}, 0), ("Failed", None, 0)])
+def test_site_is_advised_if_only_kubeblocks_sees_a_failure(phase: str, third: Any, count: int) -> None:
+    status, states = make([{}, {}, third])
+    actions = list_actions([replace(status, phase=phase)], states)
+    assert actions.count("etcd/e: KubeBlocks shows it as Failed, although all its members work. Run site") == count
