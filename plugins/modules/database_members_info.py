@@ -68,6 +68,7 @@ members:
     - "One entry for each Pod. C(context), C(pod), C(phase), C(address), C(node_address), C(cluster_id), C(member_id),
       C(leader_id), C(version), C(linearizable), C(members), C(error)."
     - C(members) is read only from the leader, and empty in the other entries.
+    - C(role_label) is the label C(kubeblocks.io/role) of the Pod, if it has one.
   returned: success
   type: list
   elements: dict
