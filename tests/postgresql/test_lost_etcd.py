@@ -6,7 +6,10 @@ import time
 from contextlib import ExitStack
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.places import GUARD_PORT, PORT
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.settings import ETCD_PORT
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.settings import (
+    ETCD_PORT,
+    POSTGRESQL,
+)
 from helpers.local_faults import (
     MEMBER_PROGRAMS,
     back_up_etcd,
@@ -52,6 +55,23 @@ def test_empty_volume_meets_an_empty_etcd(database: LocalPostgreSQL) -> None:
         time.sleep(3)  # in which Patroni could begin
     database.await_writes()
     assert first.read_log().count("trying to bootstrap a new cluster") == 1
+    database.check_rows()
+
+
+def test_member_that_starts_without_etcd_waits_for_it(database: LocalPostgreSQL) -> None:
+    """Check that the container of a member stays while no member of etcd answers, as in a cluster that is cut off.
+
+    If it ended again and again, the kubelet would wait for up to five minutes before the start that succeeds.
+    """
+    _primary, replica, _other = database.await_healthy()
+    container = replica.member.containers[POSTGRESQL]
+    restarts = container.restarts + 1
+    with dropped([replica.member], database.etcd.pods, ETCD_PORT):
+        replica.run("sh", "-c", "kill 1")
+        wait_until(lambda: container.restarts == restarts, "a new container")
+        time.sleep(25)  # in which Patroni would give up
+        assert container.restarts == restarts
+    database.await_healthy()
     database.check_rows()
 
 

@@ -5,10 +5,11 @@ from __future__ import annotations
 import json
 import os
 import secrets
+import time
 
 import pytest
 
-from helpers.drains import await_ready_members, evict, list_members, read_pod, read_uid, without_keepers
+from helpers.drains import await_ready_members, end_pod, evict, list_members, read_pod, read_uid, without_keepers
 from helpers.etcd_repairs import refuse, succeed
 from helpers.labs import inject_faults
 from helpers.nights import Night, follow_status
@@ -81,6 +82,20 @@ def test_morning_after_the_tokens_of_two_clusters_have_expired(lab: Lab) -> None
     assert f"{dead}: would renew the operator's token" in succeed(lab, "failback", "--check")
     assert read_secret_version(lab) == version
     assert follow_status(lab) == "failback"
+    check_the_day(lab)
+
+
+def test_morning_after_members_have_started_in_a_cluster_that_is_cut_off(lab: Lab) -> None:
+    """Check a morning on which a cluster returns whose keepers have created both members while it was cut off."""
+    lost = max(MEMBERS.keys() - {await_leader(lab)})
+    for pod in list_members(lost):
+        end_pod(lab, pod)
+    with inject_faults(lab, faults.Fault(lost, "partition")):
+        time.sleep(120)  # in which a container that cannot start would be restarted several times
+        assert follow_status(lab) == "failover"
+    assert follow_status(lab) == "failback"
+    (container,) = read_pod(lab, list_members(lost)[1])["status"]["containerStatuses"]
+    assert container["restartCount"] == 0
     check_the_day(lab)
 
 

@@ -39,9 +39,27 @@ from .places import (
 )
 
 _NAME = Path("/proc/self/comm")
-_PAUSE, _FILE_SECONDS = 0.1, 0.5
+_PAUSE, _FILE_SECONDS, _ETCD_SECONDS = 0.1, 0.5, 0.5
 _REFUSAL_SECONDS = 10.0  # between two attempts with data that Patroni refuses
 _TIMEOUTS = ("keepalives_idle=3", "keepalives_interval=1", "keepalives_count=3", "tcp_user_timeout=6000")
+
+
+def _find_answering_etcd() -> str:
+    """Return the first etcd member that answers, as ``HOST:PORT``, or "". The one in this cluster is asked first."""
+    return next((host for host in list_etcd_hosts() if answers(host, "/version", 2.0)), "")
+
+
+def _await_etcd() -> None:
+    """Wait until an etcd member answers.
+
+    Patroni would end with an exception otherwise, and the container with it. After a few such ends, the kubelet waits
+    five minutes before each start, so the member would stay away for that long after etcd has returned.
+    """
+    if _find_answering_etcd():
+        return
+    sys.stderr.write("Patroni starts when a member of etcd answers. If that lasts, check the network, and run status\n")
+    while not _find_answering_etcd():
+        time.sleep(_ETCD_SECONDS)
 
 
 def order_etcd_hosts() -> None:
@@ -50,7 +68,7 @@ def order_etcd_hosts() -> None:
     Patroni does not start if the first etcd member is down. The etcd member in this cluster is preferred.
     """
     hosts = [*list_etcd_hosts()]
-    first = next((host for host in hosts if answers(host, "/version", 2.0)), hosts[0])
+    first = _find_answering_etcd() or hosts[0]
     os.environ["PATRONI_ETCD3_HOSTS"] = ",".join(dict.fromkeys([first, *hosts]))
 
 
@@ -168,6 +186,7 @@ def main() -> None:
     patches.verify_members()
     patches.notice_stop_at_once()
     _limit_sessions()
+    _await_etcd()
     is_creator = election.may_create(_await_data_or_source())
     bootstrap = {"bootstrap": json.loads(BOOTSTRAP.read_text())} if is_creator else {}
     write_file(PATRONI_FILE, _make_file(bootstrap))
