@@ -5,6 +5,7 @@ from __future__ import annotations
 import time
 from contextlib import ExitStack
 
+import pytest
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.places import GUARD_PORT, PORT
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.settings import (
     ETCD_PORT,
@@ -58,19 +59,26 @@ def test_empty_volume_meets_an_empty_etcd(database: LocalPostgreSQL) -> None:
     database.check_rows()
 
 
-def test_member_that_starts_without_etcd_waits_for_it(database: LocalPostgreSQL) -> None:
-    """Check that the container of a member stays while no member of etcd answers, as in a cluster that is cut off.
+@pytest.mark.parametrize(
+    ("away", "reason"),
+    [(3, "Patroni waits, because no member of etcd answers (one-etcd-"), (2, "waiting on etcd")],
+    ids=["no member answers", "no quorum"],
+)
+def test_member_that_starts_without_etcd_waits_for_it(database: LocalPostgreSQL, away: int, reason: str) -> None:
+    """Check that the container of a member stays while it cannot use etcd, as in a cluster that is cut off.
 
     If it ended again and again, the kubelet would wait for up to five minutes before the start that succeeds.
     """
     _primary, replica, _other = database.await_healthy()
     container = replica.member.containers[POSTGRESQL]
     restarts = container.restarts + 1
-    with dropped([replica.member], database.etcd.pods, ETCD_PORT):
+    pods = database.etcd.pods
+    with cut(pods[:away], [replica.member, *pods[away:]]):
         replica.run("sh", "-c", "kill 1")
         wait_until(lambda: container.restarts == restarts, "a new container")
         time.sleep(25)  # in which Patroni would give up
         assert container.restarts == restarts
+        assert reason in replica.read_log()
     database.await_healthy()
     database.check_rows()
 

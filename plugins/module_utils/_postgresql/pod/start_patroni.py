@@ -12,6 +12,7 @@ import threading
 import time
 from collections.abc import Mapping
 from contextlib import suppress
+from http import HTTPStatus
 from pathlib import Path
 from typing import Any
 
@@ -20,7 +21,7 @@ from .election import EMPTY, State
 from .files import delete_data, link_data, write_file
 from .keys import Etcd
 from .passwords import get_password, list_passwords
-from .patroni_api import answers
+from .patroni_api import answers, send
 from .peers import Peers, ask_own_guard
 from .places import (
     API_USER,
@@ -44,32 +45,23 @@ _REFUSAL_SECONDS = 10.0  # between two attempts with data that Patroni refuses
 _TIMEOUTS = ("keepalives_idle=3", "keepalives_interval=1", "keepalives_count=3", "tcp_user_timeout=6000")
 
 
-def _find_answering_etcd() -> str:
-    """Return the first etcd member that answers, as ``HOST:PORT``, or "". The one in this cluster is asked first."""
-    return next((host for host in list_etcd_hosts() if answers(host, "/version", 2.0)), "")
+def order_etcd_hosts() -> str:
+    """Return a value for the variable ``PATRONI_ETCD3_HOSTS`` that begins with an etcd member that answers.
 
-
-def _await_etcd() -> None:
-    """Wait until an etcd member answers.
-
-    Patroni would end with an exception otherwise, and the container with it. After a few such ends, the kubelet waits
-    five minutes before each start, so the member would stay away for that long after etcd has returned.
+    Patroni does not start if the first etcd member is down. The etcd member in this cluster is preferred. Raises
+    ConnectionError with the reason for each member if none answers.
     """
-    if _find_answering_etcd():
-        return
-    sys.stderr.write("Patroni starts when a member of etcd answers. If that lasts, check the network, and run status\n")
-    while not _find_answering_etcd():
-        time.sleep(_ETCD_SECONDS)
-
-
-def order_etcd_hosts() -> None:
-    """Put an etcd member that answers first in the variable ``PATRONI_ETCD3_HOSTS``.
-
-    Patroni does not start if the first etcd member is down. The etcd member in this cluster is preferred.
-    """
-    hosts = [*list_etcd_hosts()]
-    first = _find_answering_etcd() or hosts[0]
-    os.environ["PATRONI_ETCD3_HOSTS"] = ",".join(dict.fromkeys([first, *hosts]))
+    hosts, reasons = [*list_etcd_hosts()], []
+    for host in hosts:
+        try:
+            status = send(host, "/version")[0]
+        except OSError as problem:
+            reasons.append(f"{host}: {problem}")
+            continue
+        if status == HTTPStatus.OK:
+            return ",".join(dict.fromkeys([host, *hosts]))
+        reasons.append(f"{host}: HTTP status {status}")
+    raise ConnectionError(f"no member of etcd answers ({'; '.join(reasons)})")
 
 
 def _limit_sessions() -> None:
@@ -89,12 +81,29 @@ def _await_data_or_source() -> State:
 
     With an empty volume and an empty etcd, Patroni would create a second database.
     """
-    sys.stderr.write("Patroni starts when this volume has data, or when both other guards have answered\n")
     while True:
         own = ask_own_guard()[0]
         if own and (own.role != EMPTY or election.may_create(own) or COPY_PASSWORD.exists()):
             return own
         time.sleep(_PAUSE)
+
+
+def _await_start() -> tuple[State, str]:
+    """Wait until the volume allows a start and an etcd member answers. Return the member's state and etcd's hosts.
+
+    Without etcd, Patroni would end with an exception, and the container with it. After a few such ends, the kubelet
+    waits five minutes before each start, so the member would stay away for that long after etcd has returned.
+    """
+    sys.stderr.write("Patroni starts when this volume has data, or when both other guards have answered\n")
+    logged = ""
+    while True:
+        try:
+            return _await_data_or_source(), order_etcd_hosts()
+        except ConnectionError as problem:
+            if str(problem) != logged:
+                logged = str(problem)
+                sys.stderr.write(f"Patroni waits, because {logged}. If that lasts, run status\n")
+            time.sleep(_ETCD_SECONDS)
 
 
 def _prepare_creation() -> None:
@@ -146,14 +155,14 @@ def _await_handler() -> None:
         time.sleep(_PAUSE)
 
 
-def _run_patroni() -> None:
+def _run_patroni(etcd_hosts: str) -> None:
     """Run Patroni in this process, and start this program again after ten seconds if Patroni exits with an error.
 
     Patroni exits if the data is not that of this database. The container must stay then, or ``repair`` could not get
     in.
     """
     variables = dict(os.environ)  # Patroni removes its own
-    order_etcd_hosts()
+    os.environ["PATRONI_ETCD3_HOSTS"] = etcd_hosts
     from patroni.__main__ import main as run_patroni
 
     sys.argv = ["patroni", str(PATRONI_FILE)]
@@ -186,14 +195,14 @@ def main() -> None:
     patches.verify_members()
     patches.notice_stop_at_once()
     _limit_sessions()
-    _await_etcd()
-    is_creator = election.may_create(_await_data_or_source())
+    own, etcd_hosts = _await_start()
+    is_creator = election.may_create(own)
     bootstrap = {"bootstrap": json.loads(BOOTSTRAP.read_text())} if is_creator else {}
     write_file(PATRONI_FILE, _make_file(bootstrap))
     if is_creator:
         _prepare_creation()
     threading.Thread(target=_update_file, args=[bootstrap], daemon=True).start()
-    _run_patroni()
+    _run_patroni(etcd_hosts)
 
 
 if __name__ == "__main__":
