@@ -6,6 +6,7 @@ import time
 from contextlib import ExitStack
 
 import pytest
+
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.places import GUARD_PORT, PORT
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.settings import (
     ETCD_PORT,
