@@ -101,7 +101,9 @@ options:
     type: str
     default: kubeblocks-contexts
   service_account:
-    description: The operator's ServiceAccount in the data planes. It gets a new token if the CronJob has missed one.
+    description:
+      - The operator's ServiceAccount in the data planes.
+      - It gets a new token if the CronJob has missed a renewal, or if the old token was revoked.
     type: str
     default: kubeblocks-operator
   watch_timeout:

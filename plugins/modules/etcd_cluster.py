@@ -260,6 +260,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblock
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.credentials import (
     CREDENTIALS_SECRET_OPTION,
 )
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.marks import connect_unmarked
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.pod_settings import POD_OPTIONS
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import AUTH_OPTIONS, Module, join_results
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._run_lock import LEASE_OPTIONS
@@ -336,7 +337,7 @@ def _correct_role_labels(module: Module, state: MembersState) -> dict[str, Any]:
     if not any(choose_new_role_label(sample) for sample in state.samples):
         return {"changed": False}
     databases = read_named_databases(module.client(), [f"{module.params['namespace']}/{module.params['name']}"])
-    return {"changed": update_role_labels(module, databases)}
+    return {"changed": update_role_labels(module, connect_unmarked(module), databases)}
 
 
 def _await_members(module: Module, key: str, applied: dict[str, Any], before: MembersState) -> dict[str, Any]:

@@ -63,7 +63,7 @@ def _finish_return(module: Module, control: Client, clients: Mapping[str, Client
     Raises ModuleError if an interrupted restore is left.
     """
     require_finished_restores(module, control, clients, have_returned=True)
-    return update_role_labels(module, split_databases(list_clusters(control), (ETCD,)).supported)
+    return update_role_labels(module, clients, split_databases(list_clusters(control), (ETCD,)).supported)
 
 
 def _inspect(clients: Mapping[str, Client], database: Database, samples: Sequence[MemberSample]) -> Inspection:

@@ -3,13 +3,13 @@
 
 A member reports its role only once, by an Event, and Kubernetes deletes an Event after an hour. If the operator has not
 worked for that long, a Pod keeps a wrong label, or has none. Without the label, KubeBlocks shows the Cluster as Failed
-for good, and does not replace the next Pod of an update.
+for good.
 """
 
 from __future__ import annotations
 
 import time
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from http import HTTPStatus
 from typing import NamedTuple
 
@@ -19,7 +19,6 @@ from .._kube.errors import ApiError, get_reason
 from .._kube.parallel import query_all
 from .._kubeblocks.context_record import read_record
 from .._kubeblocks.keeper_pod import ROLE_LABEL
-from .._kubeblocks.marks import connect_unmarked
 from .._kubeblocks.members import query_member
 from .._kubeblocks.roll import get_pod_path
 from .._kubeblocks.rules.database import Database
@@ -42,15 +41,14 @@ class _NewLabel(NamedTuple):
     pod_version: str
 
 
-def update_role_labels(module: Module, databases: Sequence[Database]) -> bool:
+def update_role_labels(module: Module, clients: Mapping[str, Client], databases: Sequence[Database]) -> bool:
     """Correct the role label of each member of these etcds that works, and return whether a label was wrong.
 
-    Marked clusters are skipped, and a failure in a data plane is a warning. In check mode, nothing is written. Raises
-    ApiError for the control plane.
+    ``clients`` has the data planes that are not marked, and a failure in one of them is a warning. In check mode,
+    nothing is written. Raises ApiError for the control plane.
     """
     if not databases:
         return False
-    clients = connect_unmarked(module)
     record = read_record(module.client(), module.params["operator_namespace"]) or {}
 
     def update(context: str) -> bool:

@@ -113,9 +113,10 @@ def unmark_contexts(module: Module) -> dict[str, Any]:
             result |= {} if module.check_mode else _apply(plan, method, stand_ins, orphans)
     if not module.check_mode:
         _require_voting_members(plan)
-        for engine in ENGINES:
-            if engine.parts.returning:
-                result["changed"] |= engine.parts.returning.finish(module, control_plane, clients)
+    unmarked = {name: client for name, client in clients.items() if name not in plan.marked_after}
+    for engine in ENGINES:
+        if engine.parts.returning:
+            result["changed"] |= engine.parts.returning.finish(module, control_plane, unmarked)
     for home in (engine.parts.home for engine in ENGINES if engine.parts.home and not module.params["drill"]):
         result["changed"] |= home.move_all(module)
     return result

@@ -79,7 +79,8 @@ class Returning:
     # This is called before the mesh is connected, and again before the marks of these contexts are removed. It returns
     # the members that it has changed.
     prepare: Callable[[Module, Client, Clients, Collection[str]], list[str]]
-    # This is called when the clusters that have returned are healthy again. It returns whether it has changed anything.
+    # This is called when the clusters that have returned are healthy again, and also in check mode. It only gets the
+    # data planes that have no mark after the run, and returns whether it has changed anything.
     finish: Callable[[Module, Client, Clients], bool]
     # This returns why a Pod does not start: "removed" if it was removed from the member list, "bootstrapped" if it had
     # started before and has lost its data, or else "".

@@ -6,9 +6,11 @@ import json
 import os
 import secrets
 import time
+from datetime import datetime
 
 import pytest
 
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.keeper_pod import ROLE_LABEL
 from helpers.drains import await_ready_members, end_pod, evict, list_members, read_pod, read_uid, without_keepers
 from helpers.etcd_repairs import refuse, succeed
 from helpers.labs import inject_faults
@@ -21,7 +23,6 @@ from lab import faults
 from lab.settings import Lab
 
 MINUTES = float(os.environ.get("KUBEBLOCKS_NIGHT_MINUTES", "10"))
-ROLE_LABEL = "kubeblocks.io/role"
 OPERATOR_SECRET = ("-n", "kb-system", "secret", "kubeblocks-contexts")
 
 
@@ -77,7 +78,7 @@ def test_morning_after_the_tokens_of_two_clusters_have_expired(lab: Lab) -> None
         assert f"{returned}: would renew the operator's token" in succeed(lab, "failover", "--check")
         assert read_secret_version(lab) == version
         assert follow_status(lab) == "failover"
-    await_ready_members(lab)
+    await_ready_members(lab)  # a real failback waits for them by itself, but check mode waits for nothing
     version = read_secret_version(lab)
     assert f"{dead}: would renew the operator's token" in succeed(lab, "failback", "--check")
     assert read_secret_version(lab) == version
@@ -91,10 +92,13 @@ def test_morning_after_members_have_started_in_a_cluster_that_is_cut_off(lab: La
     for pod in list_members(lost):
         end_pod(lab, pod)
     with inject_faults(lab, faults.Fault(lost, "partition")):
+        cut_at = time.time()
         time.sleep(120)  # in which a container that cannot start would be restarted several times
         assert follow_status(lab) == "failover"
     assert follow_status(lab) == "failback"
-    (container,) = read_pod(lab, list_members(lost)[1])["status"]["containerStatuses"]
+    pod = read_pod(lab, list_members(lost)[1])
+    assert cut_at < datetime.fromisoformat(pod["metadata"]["creationTimestamp"]).timestamp() < cut_at + 120
+    (container,) = pod["status"]["containerStatuses"]
     assert container["restartCount"] == 0
     check_the_day(lab)
 
@@ -136,7 +140,7 @@ def test_role_label_that_the_operator_has_missed(lab: Lab, playbook: str, change
     is_advised = any("although all its members work. Run site" in line for line in read_status(lab)["summary"])
     assert is_advised == (phase == "Failed")
     wrong_roles = read_etcd_roles(lab)
-    assert f"{context}: would label the Pod" in succeed(lab, "site", "--check")
+    assert f"{context}: would label the Pod" in succeed(lab, playbook, "--check")
     assert read_etcd_roles(lab) == wrong_roles != roles
     assert f"{context}: label the Pod" in succeed(lab, playbook)
     assert read_etcd_roles(lab) == roles
