@@ -7,7 +7,12 @@ from contextlib import ExitStack
 
 import pytest
 
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.places import GUARD_PORT, PORT
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.patroni import hold
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.places import (
+    GUARD_PORT,
+    PORT,
+    STOP,
+)
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.settings import (
     ETCD_PORT,
     POSTGRESQL,
@@ -19,7 +24,9 @@ from helpers.local_faults import (
     dropped,
     frozen,
     replace_etcd,
+    restart,
     restore_etcd,
+    stopped,
     wipe_disk,
 )
 from helpers.local_postgresql import LocalPostgreSQL
@@ -60,12 +67,8 @@ def test_empty_volume_meets_an_empty_etcd(database: LocalPostgreSQL) -> None:
     database.check_rows()
 
 
-@pytest.mark.parametrize(
-    ("away", "reason"),
-    [(3, "Patroni waits, because no member of etcd answers (one-etcd-"), (2, "waiting on etcd")],
-    ids=["no member answers", "no quorum"],
-)
-def test_member_that_starts_without_etcd_waits_for_it(database: LocalPostgreSQL, away: int, reason: str) -> None:
+@pytest.mark.parametrize("away", [3, 2], ids=["no member answers", "no quorum"])
+def test_member_that_starts_without_etcd_waits_for_it(database: LocalPostgreSQL, away: int) -> None:
     """Check that the container of a member stays while it cannot use etcd, as in a cluster that is cut off.
 
     If it ended again and again, the kubelet would wait for up to five minutes before the start that succeeds.
@@ -79,7 +82,33 @@ def test_member_that_starts_without_etcd_waits_for_it(database: LocalPostgreSQL,
         wait_until(lambda: container.restarts == restarts, "a new container")
         time.sleep(25)  # in which Patroni would give up
         assert container.restarts == restarts
-        assert reason in replica.read_log()
+        assert "Patroni waits, because no member of etcd is healthy (one-etcd-" in replica.read_log()
+    database.await_healthy()
+    database.check_rows()
+
+
+def test_member_starts_beside_an_etcd_member_without_quorum(database: LocalPostgreSQL) -> None:
+    """Check that a member uses the two other etcd members if its own one answers, but is cut off from them."""
+    primary, replica, other = database.await_healthy()
+    with cut([replica.etcd], [primary.etcd, other.etcd]):
+        restart(replica.member)
+        with stopped(primary.member):
+            database.await_writes(replica, other)
+    database.await_healthy()
+    database.check_rows()
+
+
+def test_member_can_be_held_while_its_server_runs_without_patroni(database: LocalPostgreSQL) -> None:
+    """Check a hold after the guard has killed Patroni, while the next Patroni waits for etcd."""
+    _primary, replica, _other = database.await_healthy()
+    with dropped([replica.member], database.etcd.pods, ETCD_PORT):
+        has_waited = replica.watch_log("Patroni waits")
+        replica.run("sh", "-c", "kill -USR2 1")
+        wait_until(has_waited, "a Patroni that waits")
+        assert replica.member.network.list_processes("postgres")
+        hold(database.clients[replica.context], database.database.namespace, replica.member.name)
+        wait_until(lambda: not replica.member.network.list_processes("postgres"), "the end of PostgreSQL")
+    replica.run("rm", str(STOP))
     database.await_healthy()
     database.check_rows()
 

@@ -19,6 +19,10 @@ FITS = "the patches fit"
 _UNAVAILABLE = 14  # a status of gRPC, on which Patroni asks the next etcd member
 
 
+class EtcdLoginError(Exception):
+    """Report that Patroni could not log in to etcd at its start, before it has touched PostgreSQL."""
+
+
 def _get_function(owner: Any, name: str, *parameters: str) -> Any:
     """Return a function of Patroni, or end the program if it is missing or begins with other parameters."""
     function = getattr(owner, name, None)
@@ -57,6 +61,24 @@ def fix_etcd_errors() -> None:
     if not hasattr(etcd3.Etcd3Client, "authenticate_on_start"):
         renew = _get_function(etcd3.Etcd3Client, "lease_keepalive", "self", "ID")
         etcd3.Etcd3Client.lease_keepalive = _get_function(etcd3, "_handle_auth_errors", "func")(renew)
+
+
+def give_up_first_login() -> None:
+    """Make Patroni raise EtcdLoginError if it cannot log in to etcd at its start.
+
+    Patroni would try the same etcd member for ever, even if that member is cut off while the others have a quorum.
+    """
+    from patroni.dcs.etcd3 import PatroniEtcd3Client
+
+    connect = _get_function(PatroniEtcd3Client, "__init__", "self")
+
+    def connect_once(self: Any, *arguments: Any, **options: Any) -> None:
+        try:
+            connect(self, *arguments, **options)
+        except Exception as problem:
+            raise EtcdLoginError(problem) from problem
+
+    PatroniEtcd3Client.__init__ = connect_once
 
 
 def drop_token_after_errors() -> None:
@@ -214,6 +236,7 @@ if __name__ == "__main__":
     import sys
 
     fix_etcd_errors()
+    give_up_first_login()
     drop_token_after_errors()
     try_etcd_passwords(list)
     return_to_etcd_member("", bool)

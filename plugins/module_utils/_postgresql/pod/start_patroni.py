@@ -37,31 +37,33 @@ from .places import (
     SERVICE_FILE,
     STOP,
     list_etcd_hosts,
+    read_run,
 )
 
 _NAME = Path("/proc/self/comm")
 _PAUSE, _FILE_SECONDS, _ETCD_SECONDS = 0.1, 0.5, 0.5
 _REFUSAL_SECONDS = 10.0  # between two attempts with data that Patroni refuses
+_HEALTH = "/health?exclude=NOSPACE"  # an etcd that is full still serves logins and reads
 _TIMEOUTS = ("keepalives_idle=3", "keepalives_interval=1", "keepalives_count=3", "tcp_user_timeout=6000")
 
 
 def order_etcd_hosts() -> str:
-    """Return a value for the variable ``PATRONI_ETCD3_HOSTS`` that begins with an etcd member that answers.
+    """Return a value for the variable ``PATRONI_ETCD3_HOSTS`` that begins with a healthy etcd member.
 
-    Patroni does not start if the first etcd member is down. The etcd member in this cluster is preferred. Raises
-    ConnectionError with the reason for each member if none answers.
+    Patroni logs in at the first etcd member alone, so it does not start if that member is down or has no quorum. The
+    etcd member in this cluster is preferred. Raises ConnectionError with the reason for each member if none is healthy.
     """
     hosts, reasons = [*list_etcd_hosts()], []
     for host in hosts:
         try:
-            status = send(host, "/version")[0]
+            status, body = send(host, _HEALTH)
         except OSError as problem:
             reasons.append(f"{host}: {problem}")
             continue
         if status == HTTPStatus.OK:
             return ",".join(dict.fromkeys([host, *hosts]))
-        reasons.append(f"{host}: HTTP status {status}")
-    raise ConnectionError(f"no member of etcd answers ({'; '.join(reasons)})")
+        reasons.append(f"{host}: {' '.join(body.decode(errors='replace').split())}")
+    raise ConnectionError(f"no member of etcd is healthy ({'; '.join(reasons)})")
 
 
 def _limit_sessions() -> None:
@@ -89,7 +91,7 @@ def _await_data_or_source() -> State:
 
 
 def _await_start() -> tuple[State, str]:
-    """Wait until the volume allows a start and an etcd member answers. Return the member's state and etcd's hosts.
+    """Wait until the volume allows a start and an etcd member is healthy. Return the member's state and etcd's hosts.
 
     Without etcd, Patroni would end with an exception, and the container with it. After a few such ends, the kubelet
     waits five minutes before each start, so the member would stay away for that long after etcd has returned.
@@ -156,7 +158,7 @@ def _await_handler() -> None:
 
 
 def _run_patroni(etcd_hosts: str) -> None:
-    """Run Patroni in this process, and start this program again after ten seconds if Patroni exits with an error.
+    """Run Patroni in this process, and start this program again if Patroni cannot log in to etcd, or exits with an error.
 
     Patroni exits if the data is not that of this database. The container must stay then, or ``repair`` could not get
     in.
@@ -168,6 +170,10 @@ def _run_patroni(etcd_hosts: str) -> None:
     sys.argv = ["patroni", str(PATRONI_FILE)]
     try:
         run_patroni()
+    except patches.EtcdLoginError as problem:
+        signal.signal(signal.SIGTERM, signal.SIG_DFL)
+        sys.stderr.write(f"Patroni cannot log in to etcd, and is started again: {problem}\n")
+        time.sleep(_ETCD_SECONDS)
     except SystemExit as end:
         if not end.code:
             raise
@@ -175,17 +181,32 @@ def _run_patroni(etcd_hosts: str) -> None:
         sys.stderr.write("Patroni has exited, and is started again. If that goes on, run repair\n")
         _NAME.write_text(REFUSED)
         time.sleep(_REFUSAL_SECONDS)
-        os.execve(sys.executable, [sys.executable, "-m", f"{__package__}.start_patroni"], variables)  # noqa: S606
+    else:
+        return
+    os.execve(sys.executable, [sys.executable, "-m", f"{__package__}.start_patroni"], variables)  # noqa: S606
+
+
+def _stay_held() -> None:
+    """Wait for as long as a playbook holds this member, and stop its PostgreSQL if that still runs.
+
+    PostgreSQL runs without Patroni if the guard has killed Patroni, and the next Patroni has waited for etcd since.
+    """
+    while STOP.exists():
+        _NAME.write_text(HELD)
+        run, status = read_run()
+        if run and status != "stopping":
+            with suppress(ProcessLookupError):
+                os.kill(int(run.split()[0]), signal.SIGINT)  # a fast shutdown, as Patroni would ask for
+        time.sleep(_PAUSE)
 
 
 def main() -> None:
     """Wait until the member may start, patch Patroni, write its configuration file, and run it."""
     faulthandler.register(signal.SIGQUIT)  # see launcher.py
-    while STOP.exists():
-        _NAME.write_text(HELD)
-        time.sleep(_PAUSE)
+    _stay_held()
     _NAME.write_text("patroni")
     patches.fix_etcd_errors()
+    patches.give_up_first_login()
     patches.drop_token_after_errors()
     patches.try_etcd_passwords(lambda: list_passwords("etcd"))
     patches.return_to_etcd_member(next(iter(list_etcd_hosts())), lambda host: answers(host, "/health", 0.5))
