@@ -158,7 +158,7 @@ def _await_handler() -> None:
 
 
 def _run_patroni(etcd_hosts: str) -> None:
-    """Run Patroni in this process, and start this program again if Patroni cannot log in to etcd, or exits with an error.
+    """Run Patroni in this process, and start this program again if Patroni fails to log in to etcd or exits early.
 
     Patroni exits if the data is not that of this database. The container must stay then, or ``repair`` could not get
     in.
