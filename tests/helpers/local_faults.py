@@ -148,6 +148,18 @@ def delaying(enter: Sequence[str], queue: int, seconds: float) -> Iterator[None]
 
 
 @contextmanager
+def delayed(sources: Pods, targets: Pods, seconds: float) -> Iterator[None]:
+    """Delay each packet from these sources to these targets by so many seconds, until the block ends."""
+    with ExitStack() as stack:
+        for pod in targets:
+            stack.enter_context(delaying(pod.network.enter, 1, seconds))
+        # This rule has a table of its own, because a packet that was delayed skips the rest of its table.
+        queue = ("-j", "NFQUEUE", "--queue-num", "1", "--queue-bypass")
+        stack.enter_context(_filtered(sources, targets, *queue, table="mangle"))
+        yield
+
+
+@contextmanager
 def far_away(database: LocalPostgreSQL, round_trip: float, *clusters: LocalCluster) -> Iterator[None]:
     """Add a round trip of so many seconds between each of these clusters and the others, during the block.
 
@@ -156,13 +168,9 @@ def far_away(database: LocalPostgreSQL, round_trip: float, *clusters: LocalClust
     far = clusters or database.clusters
     with ExitStack() as stack:
         for cluster in database.clusters:
-            for pod in cluster.pods:
-                stack.enter_context(delaying(pod.network.enter, 1, round_trip / 2))
             others = [each for each in (database.clusters if cluster in far else far) if each is not cluster]
             sources = [pod for each in others for pod in each.pods]
-            # This rule has a table of its own, because a packet that was delayed skips the rest of its table.
-            queue = ("-j", "NFQUEUE", "--queue-num", "1", "--queue-bypass")
-            stack.enter_context(_filtered(sources, cluster.pods, *queue, table="mangle"))
+            stack.enter_context(delayed(sources, cluster.pods, round_trip / 2))
         yield
 
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import time
 from contextlib import ExitStack
 
@@ -9,6 +10,7 @@ import pytest
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.patroni import hold
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.places import (
+    CONFIGURATION,
     GUARD_PORT,
     PORT,
     STOP,
@@ -21,6 +23,7 @@ from helpers.local_faults import (
     MEMBER_PROGRAMS,
     back_up_etcd,
     cut,
+    delayed,
     dropped,
     frozen,
     replace_etcd,
@@ -95,6 +98,40 @@ def test_member_starts_beside_an_etcd_member_without_quorum(database: LocalPostg
         with stopped(primary.member):
             database.await_writes(replica, other)
     database.await_healthy()
+    database.check_rows()
+
+
+def test_member_starts_beside_a_slow_etcd_member(database: LocalPostgreSQL) -> None:
+    """Check that a member uses another etcd member if its own one is healthy, but too slow for Patroni's login."""
+    primary, replica, other = database.await_healthy()
+    with delayed([replica.etcd], [replica.member], 0.7):
+        restart(replica.member)
+        with stopped(primary.member):
+            database.await_writes(replica, other)
+    database.await_healthy()
+    database.check_rows()
+
+
+def test_etcd_member_loses_its_quorum_just_before_the_first_login(database: LocalPostgreSQL) -> None:
+    """Check that a member turns to another etcd member if the one that it has found healthy cannot log it in.
+
+    The member reads its configuration between the check and the login, so a named pipe in its place stops it there.
+    """
+    primary, replica, other = database.await_healthy()
+    container, has_given_up = replica.member.containers[POSTGRESQL], replica.watch_log("cannot log in to etcd")
+    file = replica.member.find_volume("programs") / CONFIGURATION.name
+    with stopped(replica.member):
+        original = file.rename(file.with_name("original"))
+        os.mkfifo(file)
+    restarts = container.restarts
+    with ExitStack() as stack:
+        with file.open("w") as pipe:  # this waits until the member reads
+            original.replace(file)
+            stack.enter_context(cut([replica.etcd], [primary.etcd, other.etcd]))
+            pipe.write(file.read_text())
+        wait_until(lambda: has_given_up() and replica.is_serving(), "a second start")
+    assert container.restarts == restarts
+    assert database.passwords["etcd"] not in replica.read_log()
     database.check_rows()
 
 

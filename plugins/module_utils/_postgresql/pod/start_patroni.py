@@ -47,13 +47,19 @@ _HEALTH = "/health?exclude=NOSPACE"  # an etcd that is full still serves logins 
 _TIMEOUTS = ("keepalives_idle=3", "keepalives_interval=1", "keepalives_count=3", "tcp_user_timeout=6000")
 
 
-def order_etcd_hosts() -> str:
+def order_etcd_hosts(failed_host: str = "") -> str:
     """Return a value for the variable ``PATRONI_ETCD3_HOSTS`` that begins with a healthy etcd member.
 
     Patroni logs in at the first etcd member alone, so it does not start if that member is down or has no quorum. The
-    etcd member in this cluster is preferred. Raises ConnectionError with the reason for each member if none is healthy.
+    search begins with the etcd member in this cluster. If the last login has failed at ``failed_host``, it begins after
+    that host, because a member can be healthy and still too slow for Patroni.
+
+    Raises ConnectionError with the reason for each member if none is healthy.
     """
     hosts, reasons = [*list_etcd_hosts()], []
+    if failed_host in hosts:
+        following = hosts.index(failed_host) + 1
+        hosts = hosts[following:] + hosts[:following]
     for host in hosts:
         try:
             status, body = send(host, _HEALTH)
@@ -90,7 +96,7 @@ def _await_data_or_source() -> State:
         time.sleep(_PAUSE)
 
 
-def _await_start() -> tuple[State, str]:
+def _await_start(failed_host: str) -> tuple[State, str]:
     """Wait until the volume allows a start and an etcd member is healthy. Return the member's state and etcd's hosts.
 
     Without etcd, Patroni would end with an exception, and the container with it. After a few such ends, the kubelet
@@ -100,7 +106,7 @@ def _await_start() -> tuple[State, str]:
     logged = ""
     while True:
         try:
-            return _await_data_or_source(), order_etcd_hosts()
+            return _await_data_or_source(), order_etcd_hosts(failed_host)
         except ConnectionError as problem:
             if str(problem) != logged:
                 logged = str(problem)
@@ -168,11 +174,13 @@ def _run_patroni(etcd_hosts: str) -> None:
     from patroni.__main__ import main as run_patroni
 
     sys.argv = ["patroni", str(PATRONI_FILE)]
+    next_start = [sys.executable, "-m", f"{__package__}.start_patroni"]
     try:
         run_patroni()
     except patches.EtcdLoginError as problem:
         signal.signal(signal.SIGTERM, signal.SIG_DFL)
         sys.stderr.write(f"Patroni cannot log in to etcd, and is started again: {problem}\n")
+        next_start.append(etcd_hosts.partition(",")[0])
         time.sleep(_ETCD_SECONDS)
     except SystemExit as end:
         if not end.code:
@@ -183,7 +191,7 @@ def _run_patroni(etcd_hosts: str) -> None:
         time.sleep(_REFUSAL_SECONDS)
     else:
         return
-    os.execve(sys.executable, [sys.executable, "-m", f"{__package__}.start_patroni"], variables)  # noqa: S606
+    os.execve(sys.executable, next_start, variables)  # noqa: S606
 
 
 def _stay_held() -> None:
@@ -200,8 +208,11 @@ def _stay_held() -> None:
         time.sleep(_PAUSE)
 
 
-def main() -> None:
-    """Wait until the member may start, patch Patroni, write its configuration file, and run it."""
+def main(failed_host: str = "") -> None:
+    """Wait until the member may start, patch Patroni, write its configuration file, and run it.
+
+    ``failed_host`` is the etcd member at which the previous Patroni could not log in, as ``HOST:PORT``.
+    """
     faulthandler.register(signal.SIGQUIT)  # see launcher.py
     _stay_held()
     _NAME.write_text("patroni")
@@ -216,7 +227,7 @@ def main() -> None:
     patches.verify_members()
     patches.notice_stop_at_once()
     _limit_sessions()
-    own, etcd_hosts = _await_start()
+    own, etcd_hosts = _await_start(failed_host)
     is_creator = election.may_create(own)
     bootstrap = {"bootstrap": json.loads(BOOTSTRAP.read_text())} if is_creator else {}
     write_file(PATRONI_FILE, _make_file(bootstrap))
@@ -227,4 +238,4 @@ def main() -> None:
 
 
 if __name__ == "__main__":
-    main()
+    main(*sys.argv[1:])
