@@ -188,6 +188,14 @@ def write_steps(writes: Sequence[tuple[Client, Change | Removal]]) -> None:
             client.delete(object_path(step.observed), uid=step.observed["metadata"]["uid"])
 
 
+def is_rolled_out(deployment: Mapping[str, Any]) -> bool:
+    """Return whether a Deployment has only Pods of its current template, and all of them are ready."""
+    status = deployment["status"]
+    counts = {status.get(key) for key in ("replicas", "updatedReplicas", "readyReplicas")}
+    is_seen = status.get("observedGeneration") == deployment["metadata"]["generation"]
+    return bool(is_seen and counts == {deployment["spec"]["replicas"]})
+
+
 def await_deployment(client: Client, desired: dict[str, Any], timeout: float, display: Callable[[str], None]) -> None:
     """Wait until a Deployment has only Pods of its current template, and all of them are ready.
 
@@ -198,10 +206,7 @@ def await_deployment(client: Client, desired: dict[str, Any], timeout: float, di
 
     def find_missing() -> list[str]:
         body = client.get(object_path(desired), missing_ok=False)
-        counts = {body["status"].get(key) for key in ("replicas", "updatedReplicas", "readyReplicas")}
-        is_seen = body["status"].get("observedGeneration") == body["metadata"]["generation"]
-        is_ready = is_seen and counts == {body["spec"]["replicas"]}
-        return [] if is_ready else [f"{client.context}: Deployment {name} is not ready"]
+        return [] if is_rolled_out(body) else [f"{client.context}: Deployment {name} is not ready"]
 
     if missing := wait_until(find_missing, timeout, display):
         raise ModuleError(f"{missing[0]} after {timeout} s. Check its Pods, then run again.")

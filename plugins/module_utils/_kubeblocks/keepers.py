@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
-from typing import Any
+from typing import Any, NamedTuple
 
 from .._kube.client import Client
 from .._kube.cluster_info import read_cluster_uid
@@ -17,6 +17,7 @@ from .._kube.objects import (
     Change,
     await_deployment,
     collection_path,
+    is_rolled_out,
     object_path,
     plan_changes,
     summarize_steps,
@@ -40,6 +41,15 @@ from .volumes import get_claim_path
 _GIVEN_UP = "a restore has given up its data. Run failback if its cluster is marked, and then repair"
 _BEING_GIVEN_UP = "a restore that gives up its data has not finished. If none is running, run restore again"
 _PAUSE_SECONDS = 90.0  # for all requests to one cluster
+
+
+class _KeeperPlan(NamedTuple):
+    """Hold what the keeper of one database needs in one cluster."""
+
+    client: Client
+    database: Database
+    changes: list[Change]
+    starting: dict[str, Any] | None  # the Deployment to wait for, or None if the keeper already runs as it should
 
 
 def _get_path(kind: str, namespace: str, name: str) -> str:
@@ -66,26 +76,30 @@ def update_keepers(module: Module, databases: Sequence[Database]) -> dict[str, A
     restores = read_present_restores(module.client(), module.params["operator_namespace"])
     clients = connect_unmarked(module).values()
     places = [(client, each) for each in databases for client in clients if each.members_in(client.context)]
-    writes = [(client, step) for client, each in places for step in _plan_keeper(client, each, image, settings)]
+    plans = [_plan_keeper(client, database, image, settings) for client, database in places]
+    writes = [(plan.client, step) for plan in plans for step in plan.changes]
     result = summarize_steps([step for _client, step in writes])
     if not module.check_mode:
         write_steps(writes)
-    for client, database in places:
-        result["changed"] |= update_pauses(module, client, database, restores)
+    for plan in plans:
+        result["changed"] |= update_pauses(module, plan.client, plan.database, restores)
     if not module.check_mode:
-        for client, database in places:
-            deployment = make_keeper(database, client.context, image, settings)[-1]
-            await_deployment(client, deployment, module.params["wait_timeout"], module.display)
-            _await_saved_pods(module, client, database)
+        for plan in plans:
+            if plan.starting:
+                await_deployment(plan.client, plan.starting, module.params["wait_timeout"], module.display)
+            _await_saved_pods(module, plan.client, plan.database)
     return result
 
 
-def _plan_keeper(client: Client, database: Database, image: str, settings: PodSettings) -> list[Change]:
-    """Return the changes that a keeper's objects need in one cluster, or raise ModuleError if one is foreign."""
+def _plan_keeper(client: Client, database: Database, image: str, settings: PodSettings) -> _KeeperPlan:
+    """Return what a keeper needs in one cluster, or raise ModuleError if one of its objects is foreign."""
     desired = make_keeper(database, client.context, image, settings)
     observed = [client.get(object_path(body)) for body in desired]
     require_own_objects(client.context, observed)
-    return plan_changes(observed, desired, FIELD_MANAGER)
+    changes = plan_changes(observed, desired, FIELD_MANAGER)
+    deployment = observed[-1]
+    is_running = not changes and deployment is not None and is_rolled_out(deployment)
+    return _KeeperPlan(client, database, changes, None if is_running else desired[-1])
 
 
 def _list_pauses(database: Database, restores: Restores) -> dict[str, str]:

@@ -48,7 +48,7 @@ def test_key_is_readable_in_another_cluster(lab: Lab) -> None:
 
 
 def test_second_run_changes_nothing(lab: Lab) -> None:
-    """Check that a second ``site`` changes nothing, and sends at most 64 requests to each data plane.
+    """Check that a second ``site`` changes nothing, and sends at most 79 requests to each data plane.
 
     Most objects are read once, and each module verifies the identity of the cluster. There are more requests if a
     member responds late or an election is in progress, so the test has three attempts.
