@@ -48,7 +48,7 @@ releases:
         - "``status`` says what is wrong and what to do, ``endpoints`` shows the addresses, and ``switchover`` moves a primary or a leader."
         - With ``metrics_enabled``, Prometheus gets the metrics of PostgreSQL, Patroni, etcd, HAProxy and the backups, and fifteen alerts.
           ``status`` also writes a page with a map of the clusters (``report_html``), and JSON (``report_json``).
-        - "``failover`` lets the operator go on without a dead cluster, ``failback`` takes it back, and ``drill`` rehearses both.
+        - "``failover`` lets the operator go on without a dead cluster, ``failback`` takes it back, and ``drill`` shows what a failover would do.
           ``replace_control_plane`` lets a new cluster take over the databases of a lost control plane."
       known_issues:
         - PostgreSQL only gets another major version by a copy, and only has full backups. Its default images were not tested.

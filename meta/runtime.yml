@@ -21,7 +21,6 @@ action_groups:
     - etcd_certificates
     - etcd_cluster
     - etcd_services
-    - etcd_write_check
     - helm_release_lock
     - images_info
     - lost_control_plane

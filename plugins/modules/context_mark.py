@@ -62,7 +62,6 @@ options:
     default: failure
     choices: [failure, maintenance]
   command: {description: Beginning of the next command that is shown after a refusal., type: str, default: ansible-playbook}
-  drill: {description: Whether the record says that this is a drill., type: bool, default: false}
   reason:
     description: The reason, for the record.
     type: str
@@ -279,7 +278,6 @@ ARGUMENT_SPEC: dict[str, Any] = {
     "simulate": {"type": "bool", "default": False},
     "purpose": {"type": "str", "default": FAILURE, "choices": [FAILURE, MAINTENANCE]},
     "command": {"type": "str", "default": "ansible-playbook"},
-    "drill": {"type": "bool", "default": False},
     "reason": {"type": "str", "default": ""},
     "accept": {"type": "list", "elements": "str", "default": []},
     "orphans": {"type": "str", "default": ORPHAN_ACTIONS[0], "choices": list(ORPHAN_ACTIONS)},

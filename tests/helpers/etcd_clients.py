@@ -11,19 +11,6 @@ from typing import Any
 
 import urllib3
 
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.gateway import (
-    Gateway,
-    make_tls_context,
-    parse_endpoint,
-)
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.rules.write_history import (
-    ACKNOWLEDGED,
-    Attempt,
-)
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.writer import (
-    NumberedWriter,
-    make_unique_prefix,
-)
 from helpers.etcd_repairs import run_in_member
 from helpers.load_balancers import ETCD
 from helpers.local_etcd import make_time_limits
@@ -52,7 +39,10 @@ def get_client_files(lab: Lab) -> tuple[str, str]:
 
 def make_context(lab: Lab) -> ssl.SSLContext:
     """Return a TLS context that trusts the CA of the lab's etcd, and has a client certificate for it."""
-    return make_tls_context(*get_client_files(lab), None)
+    trusted, client = get_client_files(lab)
+    context = ssl.create_default_context(cafile=trusted)
+    context.load_cert_chain(client)
+    return context
 
 
 def make_tls_options(lab: Lab) -> list[str]:
@@ -107,21 +97,23 @@ def get_metrics(lab: Lab, endpoint: str) -> dict[str, float]:
 
 
 class Writer:
-    """Write numbered keys to an etcd in a thread, like the module etcd_write_check, during a ``with`` block.
+    """Write numbered keys to an etcd in a thread during a ``with`` block, and note which of them it acknowledges.
 
     ``endpoints`` are ``HOST:PORT``, separated by commas, and ``pause`` is the seconds between two writes. With ``lab``,
-    the writer uses the client certificate of that lab's etcd. Without it, the writer uses no TLS.
+    the writer uses the client certificate of that lab's etcd. Without it, the writer uses no TLS. Each request has a
+    new connection, and a write that fails is repeated through the next endpoint, as a client does after a failover.
     """
 
     def __init__(self, endpoints: str, prefix: str, pause: float = 0.05, lab: Lab | None = None) -> None:
-        self._pause, self._context = pause, make_context(lab) if lab else None
-        self._writer = NumberedWriter(self._connect(endpoints, 2.0), make_unique_prefix(prefix))
+        self.unacknowledged = 0  # how many attempts have failed
+        self._acknowledged: list[tuple[int, float]] = []
+        self._endpoints = deque(endpoints.split(","))
+        self._prefix = f"{prefix}{uuid.uuid4().hex}/"
+        self._pause = pause
+        self._context = make_context(lab) if lab else None
+        self._last_attempt = 0.0  # when it ended, in seconds since the start
         self._stop = threading.Event()
         self._thread = threading.Thread(target=self._write, daemon=True)
-
-    def _connect(self, endpoints: str, timeout: float) -> Gateway:
-        scheme = "https" if self._context else "http"
-        return Gateway([parse_endpoint(f"{scheme}://{each}") for each in endpoints.split(",")], timeout, self._context)
 
     def __enter__(self) -> Writer:
         self._thread.start()
@@ -131,32 +123,61 @@ class Writer:
         self._stop.set()
         self._thread.join(30)
 
-    def _write(self) -> None:
-        self._writer.write(lambda: "stopped" if self._stop.is_set() else "", pause=self._pause)
-
-    @property
-    def _attempts(self) -> list[Attempt]:
-        return list(self._writer.attempts)
-
     @property
     def acknowledged(self) -> list[tuple[int, float]]:
         """Return the number of each acknowledged write, and when it was acknowledged, in seconds since the start."""
-        return [(attempt.number, attempt.ended) for attempt in self._attempts if attempt.outcome == ACKNOWLEDGED]
-
-    @property
-    def unacknowledged(self) -> int:
-        """Return how many writes were not acknowledged."""
-        return sum(1 for attempt in self._attempts if attempt.outcome != ACKNOWLEDGED)
+        return list(self._acknowledged)
 
     def get_longest_gap(self) -> float:
-        """Return the longest time without an acknowledged write, in seconds."""
-        return self._writer.history(None).gaps.longest
+        """Return the longest time without an acknowledged write in seconds, also before the first or after the last."""
+        moments = [0.0, *(moment for _number, moment in self.acknowledged), self._last_attempt]
+        return max(later - earlier for earlier, later in itertools.pairwise(moments))
 
     def find_lost(self, endpoints: str) -> list[int]:
         """Return the numbers of the acknowledged writes that are missing in etcd, or have another value there.
 
-        The keys are read through these endpoints. Raises RequestError if that does not succeed within 180 seconds.
+        The keys are read through these endpoints. Fails if that does not succeed within 180 seconds.
         """
-        reader = replace(self._writer, gateway=self._connect(endpoints, 20.0), attempts=self._attempts)
-        history = reader.history(reader.read(180))
-        return sorted({*history.lost, *history.altered})
+        numbers = [number for number, _moment in self.acknowledged]
+        addresses = itertools.cycle(endpoints.split(","))
+        query = {"key": _encode(self._prefix), "range_end": _encode(f"{self._prefix}~")}
+        response = wait_until(lambda: self._post(next(addresses), "range", query, 20), "etcd returns the keys", 180)
+        stored = {entry["key"]: entry.get("value") for entry in response.get("kvs", [])}
+        return [number for number in numbers if stored.get(self._make_key(number)) != _encode(str(number))]
+
+    def _write(self) -> None:
+        """Write one number after the other until the ``with`` block ends."""
+        began = time.monotonic()
+        while not self._stop.is_set():
+            number = len(self._acknowledged)
+            entry = {"key": self._make_key(number), "value": _encode(str(number))}
+            response = self._post(self._endpoints[0], "put", entry, 2)
+            self._last_attempt = time.monotonic() - began
+            if response:
+                self._acknowledged.append((number, self._last_attempt))
+                self._stop.wait(self._pause)
+            else:
+                self.unacknowledged += 1
+                self._endpoints.rotate(-1)
+                self._stop.wait(0.05)  # an endpoint that refuses at once must not cause a busy loop
+
+    def _make_key(self, number: int) -> str:
+        """Return the key for a number, in Base64."""
+        return _encode(f"{self._prefix}{number:06}")
+
+    def _post(self, endpoint: str, verb: str, body: dict[str, str], seconds: float) -> dict[str, Any]:
+        """Send a request to the JSON gateway of one member, and return its response, or {} if it has failed."""
+        url = f"{'https' if self._context else 'http'}://{endpoint}/v3/kv/{verb}"
+        # Without Accept, etcd can take the name in its own certificate for that of the user.
+        headers = {"Accept": "application/json"}
+        try:
+            with urllib3.PoolManager(ssl_context=self._context) as pool:
+                response = pool.request("POST", url, json=body, headers=headers, retries=False, timeout=seconds)
+        except urllib3.exceptions.HTTPError:
+            return {}
+        return dict(response.json()) if response.status == 200 else {}
+
+
+def _encode(text: str) -> str:
+    """Encode a key or a value in Base64, as etcd's JSON gateway expects it."""
+    return base64.b64encode(text.encode()).decode()

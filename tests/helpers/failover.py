@@ -43,16 +43,15 @@ _OPERATOR = ("deployment", "-n", OPERATOR_NAMESPACE, "kubeblocks")
 
 
 def run_with_short_window(
-    lab: Lab, playbook: str, *words: str, inventory: Any = None, home: Path | None = None, **variables: Any
+    lab: Lab, playbook: str, *words: str, inventory: Any = None, **variables: Any
 ) -> PlaybookResult:
     """Run a playbook with a failover window of 10 seconds, and return its result, also if it fails.
 
     The playbook is named without its folder and suffix. It gets the variables for load balancers, unless ``variables``
-    overrides them. ``home`` is the value of HOME for the run, if it differs from that of the tests.
+    overrides them.
     """
     extra_vars = json.dumps(LOAD_BALANCER_VARIABLES | SHORT_WINDOW | variables)
-    extra: dict[str, Any] = {"HOME": str(home)} if home else {}
-    return run_playbook(lab, f"playbooks/{playbook}.yml", "-e", extra_vars, *words, inventory=inventory, **extra)
+    return run_playbook(lab, f"playbooks/{playbook}.yml", "-e", extra_vars, *words, inventory=inventory)
 
 
 def get_object(lab: Lab, kind: str, name: str, namespace: str, context: str = "control") -> dict[str, Any]:

@@ -9,7 +9,6 @@ from typing import Any
 
 import pytest
 
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.gateway import Endpoint, Gateway
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.members import read_member, read_member_list
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.probe import make_member_command
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.reach import parse_endpoint_health
@@ -24,7 +23,7 @@ from helpers.waiting import wait_until
 from lab.settings import Lab
 
 VERSIONS = ["etcd35", "etcd"]
-PASSWORD, PREFIX = "s3cret", "kubeblocks.multicluster/write-check/"
+PASSWORD = "s3cret"
 DATABASE = Database("etcd", "one", "etcd")
 
 
@@ -82,66 +81,3 @@ def test_members_need_no_user(etcd: IsolatedEtcd) -> None:
     assert {member["name"] for member in read_member_list(client, DATABASE.namespace, "0", 3)} == {"0", "1", "2"}
 
 
-@pytest.fixture(scope="module")
-def user_secret(api_lab: Lab) -> Iterator[dict[str, str]]:
-    """Create a Secret with a user of etcd in a real cluster, and yield the options that locate the Secret."""
-    words = ("create", "secret", "generic", "etcd-writer", "--type=kubernetes.io/basic-auth")
-    kubectl(api_lab, "control", *words, "--from-literal=username=writer", f"--from-literal=password={PASSWORD}")
-    yield {
-        "kubeconfig": str(api_lab.kubeconfig),
-        "context": "control",
-        "namespace": "default",
-        "name": "etcd-writer",
-    }
-    kubectl(api_lab, "control", "delete", "secret", "etcd-writer")
-
-
-@pytest.fixture(params=VERSIONS)
-def protected(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[LocalEtcd]:
-    """Yield a running etcd of each version with one member, and with authentication enabled."""
-    started = SteadyEtcd(tmp_path, 1)
-    started.module = request.param
-    try:
-        started.start_members()
-        started.enable_authentication(PASSWORD, PREFIX)
-        yield started
-    finally:
-        started.stop()
-
-
-def test_write_check_with_a_user(protected: LocalEtcd, user_secret: dict[str, str]) -> None:
-    options = {"endpoints": [f"127.0.0.1:{protected.clients[0]}"], "request_timeout": 20.0, "most": 20}
-
-    def check(**changes: Any) -> dict[str, Any]:
-        return call_module("etcd_write_check", {**options, "check_timeout": 1.0, **changes})
-
-    assert "user name is empty (HTTP 400). Nothing was written. Set credentials_secret" in check()["msg"]
-    missing = check(credentials_secret={**user_secret, "name": "missing"})
-    assert "the Secret default/missing does not exist" in missing["msg"]
-    result = check(credentials_secret=user_secret)
-    assert (result["figures"]["acknowledged"], result["cleaned"]) == (20, True)
-    assert PASSWORD not in str(result)
-
-
-def test_new_token_when_the_old_one_has_ended(protected: LocalEtcd) -> None:
-    credentials = Credentials("writer", PASSWORD)
-    gateway = Gateway([Endpoint("http", "127.0.0.1", protected.clients[0])], 20, credentials=credentials)
-    assert PASSWORD not in repr(credentials)
-
-    def put() -> None:
-        key = base64.b64encode(PREFIX.encode()).decode()
-        gateway.request(gateway.endpoints[0], "/v3/kv/put", {"key": key, "value": key})
-
-    put()
-    root = f"--user=root:{PASSWORD}"
-    assert protected.etcdctl(protected.clients[0], root, "role", "add", "other").returncode == 0
-    put()
-    protected.processes["0"].kill()
-    protected.processes["0"].wait()
-    protected.start_member(0)
-    wait_until(lambda: protected.etcdctl(protected.clients[0], root, "get", "x").returncode == 0, "it works again")
-    put()
-    assert protected.etcdctl(protected.clients[0], root, "auth", "disable").returncode == 0
-    put()
-    assert protected.etcdctl(protected.clients[0], "auth", "enable").returncode == 0
-    put()

@@ -187,13 +187,13 @@ def test_authentication_options_are_those_of_kubernetes_core() -> None:
 def test_modules_that_write_have_what_the_check_of_identity_needs(name: str) -> None:
     """Check that each module that writes has the options with which a cluster's identity is checked.
 
-    ``client_certificates`` is exempt because it only writes files. The other three exempt modules also work without a
+    ``client_certificates`` is exempt because it only writes files. The other two exempt modules also work without a
     control plane, and check for themselves what they write to. tests/integration/test_identity.py tries the others.
     """
     spec = importlib.import_module(f"{COLLECTION}.modules.{name}").ARGUMENT_SPEC
     assert (
         name.endswith("_info")
-        or name in ("client_certificates", "database_backup", "etcd_write_check", "uninstall")
+        or name in ("client_certificates", "database_backup", "uninstall")
         or spec.keys() >= AUTH_OPTIONS.keys()
     )
 

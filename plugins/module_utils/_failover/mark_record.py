@@ -59,7 +59,7 @@ def _make_entry(plan: FailoverPlan, context: str) -> dict[str, Any]:
         "by": get_author(),
         "since": get_timestamp(),
         "run": plan.module.params["run_id"] or str(get_run_id()),
-        "purpose": "drill" if plan.module.params["drill"] else plan.module.params["purpose"],
+        "purpose": plan.module.params["purpose"],
         "why": plan.module.params["reason"],
         "verdict": verdict.verdict if verdict else "",
         "witnesses": list(verdict.observations) if verdict else [],

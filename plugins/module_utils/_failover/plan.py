@@ -232,11 +232,10 @@ def require_valid_options(module: Module) -> None:
 def report_refusals(module: Module, refusals: Sequence[Finding]) -> str:
     """Display the command to run after a refusal, and return the refusals and that command as indented text.
 
-    No command is suggested in a simulation or a drill.
+    No command is suggested in a drill.
     """
     # In a drill, the suggested command would start a real failover, which nobody would undo.
-    is_drill = module.params["simulate"] or module.params["drill"]
-    advice = [] if is_drill else suggest_command(module.params, refusals, is_check=module.check_mode)
+    advice = [] if module.params["simulate"] else suggest_command(module.params, refusals, is_check=module.check_mode)
     module.display(*advice)
     return "\n".join(f"  {line}" for line in [*refusals, *advice])
 

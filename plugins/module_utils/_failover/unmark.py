@@ -117,7 +117,7 @@ def unmark_contexts(module: Module) -> dict[str, Any]:
     for engine in ENGINES:
         if engine.parts.returning:
             result["changed"] |= engine.parts.returning.finish(module, control_plane, unmarked)
-    for home in (engine.parts.home for engine in ENGINES if engine.parts.home and not module.params["drill"]):
+    for home in (engine.parts.home for engine in ENGINES if engine.parts.home):
         result["changed"] |= home.move_all(module)
     return result
 

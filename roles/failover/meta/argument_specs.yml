@@ -56,30 +56,6 @@ argument_specs:
         type: str
         default: always
         choices: [always, members]
-      failover_drill_mode:
-        description: In the drill, C(paper) only shows what would happen. C(real) marks the contexts, waits, and unmarks
-          them.
-        type: str
-        default: paper
-        choices: [paper, real]
-      failover_drill_consent:
-        description: To confirm a real drill, the same contexts again, separated by commas.
-        type: str
-        default: ""
-      failover_drill_seconds:
-        description: Seconds, in addition to the health checks, after which a real drill is undone automatically, even
-          if its run was killed.
-        type: int
-        default: 120
-      failover_drill_break_command:
-        description: Command on this host that disconnects the contexts. Without it, they are marked while they are
-          running.
-        type: str
-        default: ""
-      failover_drill_repair_command:
-        description: Command that reconnects them.
-        type: str
-        default: ""
       failover_watch_timeout:
         description: Seconds to wait until the operator works. After that, the previous state is restored.
         type: int
@@ -91,8 +67,7 @@ argument_specs:
   drill:
     short_description: Rehearse a failover
     description:
-      - Shows what would happen if contexts were dead. Or marks them for a while, writes to the databases meanwhile, and
-        unmarks them.
+      - Shows what would happen if contexts were dead, and changes nothing.
     author: The kubeblocks.multicluster authors
     options: *options
   failback:

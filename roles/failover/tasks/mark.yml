@@ -15,7 +15,6 @@
     names: "{{ failover_names }}"
     simulate: "{{ __failover_simulate | default(false) }}"
     purpose: "{{ failover_purpose }}"
-    drill: "{{ __failover_is_drill | default(false) }}"
     reason: "{{ failover_reason }}"
     command: ansible-playbook {{ __common_inventories }}
     accept: "{{ failover_accept }}"
@@ -30,10 +29,6 @@
     watch_timeout: "{{ failover_watch_timeout }}"
     members_timeout: "{{ failover_members_timeout }}"
   register: failover_result
-  # A cluster that has just returned has not been alive for long enough yet.
-  until: not failover_result.refused | default(false)
-  retries: "{{ __failover_retries | default(0) }}"
-  delay: 5
   # A later task stops the run. If this one failed, Ansible would print all samples and hide the table.
   failed_when: failover_result.verdicts is not defined
 

@@ -32,11 +32,10 @@ SHORT = {"window": 10.0, "samples": 3, "request_timeout": 30.0}
 LONG = {"request_timeout": 30.0, "deadline": 120.0}
 
 
-def make_options(lab: Lab, crds: str = "", ports: Sequence[int] = ()) -> dict[str, dict[str, Any]]:
+def make_options(lab: Lab, crds: str = "") -> dict[str, dict[str, Any]]:
     """Return the options of each module by its name, in the order in which the modules must run.
 
-    Later modules need the objects of earlier ones. ``crds`` is the path of a file with CRDs, and ``ports`` are the
-    client ports of an etcd on this machine.
+    Later modules need the objects of earlier ones. ``crds`` is the path of a file with CRDs.
     """
     control = {"kubeconfig": str(lab.kubeconfig), "context": "control"}
     data = {"kubeconfig": str(lab.kubeconfig), "context": "k8s-1"}
@@ -82,7 +81,6 @@ def make_options(lab: Lab, crds: str = "", ports: Sequence[int] = ()) -> dict[st
         "endpoints_info": {"contexts": make_contexts(lab), **CLUSTER, "operator_namespace": "two", **LONG},
         "database_members_info": {"contexts": make_contexts(lab), **CLUSTER},
         "deleted_clusters": {**control, "contexts": make_contexts(lab), **CLUSTER},
-        "etcd_write_check": {"endpoints": [f"127.0.0.1:{port}" for port in ports]},
         "status_info": {"contexts": make_contexts(lab), **CLUSTER, "request_timeout": 30.0},
     }
 
@@ -120,7 +118,6 @@ WRITERS = (
 # Other tests compare what these modules write, because they need MetalLB or Pods, or write new keys in each run.
 TESTED_ELSEWHERE = {
     "metallb_configuration": "tests/stories/load_balancers/test_2_metallb.py",
-    "etcd_write_check": "tests/stories/etcd/test_write_check.py",
     "client_certificates": "tests/integration/test_tls.py",
     "etcd_certificates": "tests/integration/test_tls.py",
     "mesh_certificates": "tests/integration/test_mesh_certificates.py",
@@ -159,12 +156,6 @@ def lab(api_lab: Lab) -> Iterator[Lab]:
         yield api_lab
 
 
-@pytest.fixture
-def store(tmp_path_factory: pytest.TempPathFactory) -> Iterator[LocalEtcd]:
-    """Provide a running etcd with one member on this machine."""
-    etcd = SteadyEtcd(tmp_path_factory.mktemp("store"), 1)
-    with etcd.running():
-        yield etcd
 
 
 def remove_variable_parts(result: dict[str, Any]) -> dict[str, Any]:
@@ -230,14 +221,13 @@ def assert_hidden_tokens(results: Results) -> None:
     assert "*** hidden ***" in str(results["operator_contexts"]["diff"])
 
 
-def test_check_mode(lab: Lab, small_crds: str, store: LocalEtcd) -> None:
-    audit, revision = AuditLog(lab), store.get_revision()
-    action, module = run_both(lab, make_options(lab, small_crds, store.clients), check=True)
+def test_check_mode(lab: Lab, small_crds: str) -> None:
+    audit = AuditLog(lab)
+    action, module = run_both(lab, make_options(lab, small_crds), check=True)
     assert_hidden_tokens(action)
     assert_hidden_tokens(module)
     assert_equal_successes(action, module)
     assert audit.writes() == {node.name: [] for node in lab.nodes}
-    assert store.get_revision() == revision
     has_changes = {*WRITERS, "metallb_configuration", "mesh_certificates"} - {"etcd_services"}  # no Cluster exists yet
     assert {name for name, result in action.items() if result["changed"]} == has_changes
 

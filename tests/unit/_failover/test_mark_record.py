@@ -66,7 +66,7 @@ def make_record(count: int) -> Marks:
         [cast("HealthSample", {"databases": databases, "views": {}})], {}, cast("Any", members), {}, "", 0.0
     )
     plan = SimpleNamespace(
-        module=Module({"run_id": "host/b00t/1/2/3", "purpose": "failure", "drill": False, "reason": "a fire"}),
+        module=Module({"run_id": "host/b00t/1/2/3", "purpose": "failure", "reason": "a fire"}),
         state=SimpleNamespace(marks={}, marked=[], record={DEAD: {"uid": "1", "server": "https://a", "ca_hash": "b"}}),
         health=health,
         marked_after=[DEAD],

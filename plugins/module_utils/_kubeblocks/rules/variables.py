@@ -23,13 +23,13 @@ PREFIXES = (
     *("load_balancer_", "metrics_", "postgresql_", "preflight_", "repair_", "report_", "restore_", "switchover_"),
     *("uninstall_", "drill_", "failback_"),
 )
-# No argument spec has these: the results of the roles, two short forms, and a switch for tests.
+# No argument spec has these: the results of the roles, and a switch for tests.
 OTHER_NAMES = {
     *(f"{role}_result" for role in ("backup", "endpoints", "etcd", "failover", "metrics", "postgresql", "preflight")),
     *(f"{role}_result" for role in ("repair", "report", "restore", "switchover", "uninstall")),
     *(f"{role}_images" for role in ("cluster_mesh", "control_plane", "load_balancer", "metrics", "postgresql")),
-    *("cluster_mesh_connectivity_result", "failover_drill_result", "failover_peers_result", "report_mesh"),
-    *("drill_mode", "drill_consent", "kubeblocks_in_process"),
+    *("cluster_mesh_connectivity_result", "failover_peers_result", "report_mesh"),
+    "kubeblocks_in_process",
 }
 _NEAR, _NEAR_WITHOUT_PREFIX = 0.8, 0.9  # the similarity (see _compare) from which a name counts as misspelled
 _TYPES: dict[str, tuple[Callable[[Any], Any], str, str]] = {
