@@ -16,7 +16,6 @@ _CGROUPS = Path("/sys/fs/cgroup")
 # Debian package → a file that it installs.
 PACKAGES = {
     "bash-static": "/bin/bash-static",
-    "bind9-utils": "/usr/bin/named-checkzone",
     "busybox-static": "/bin/busybox",
     "conntrack": "/usr/sbin/conntrack",
     "containerd": "/usr/bin/containerd",

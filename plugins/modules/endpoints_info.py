@@ -47,24 +47,16 @@ options:
     default: ""
   render:
     description:
-      - What to render. V(env) for etcdctl, V(haproxy), V(envoy), V(dns) for a DNS zone, V(kubernetes) for a Service
-        with EndpointSlices.
+      - What to render. V(env) is for etcdctl or psql, and V(haproxy) is a proxy for an etcd.
     type: list
     elements: str
     default: []
-    choices: [env, haproxy, envoy, dns, kubernetes]
+    choices: [env, haproxy]
   vantage:
     description:
       - The vantage that decides whether an address is reachable. V(host) or a context. Empty for any.
     type: str
     default: ""
-  zone:
-    description: Name of the DNS zone.
-    type: str
-    default: etcd.internal
-  zone_file:
-    description: The previous zone file. Its serial is kept if nothing else has changed.
-    type: path
   directory:
     description: Where M(kubeblocks.multicluster.client_certificates) writes its files. What is rendered names them.
     type: path
@@ -198,11 +190,9 @@ ARGUMENT_SPEC: dict[str, Any] = {
         "type": "list",
         "elements": "str",
         "default": [],
-        "choices": ["env", "haproxy", "envoy", "dns", "kubernetes"],
+        "choices": ["env", "haproxy"],
     },
     "vantage": {"type": "str", "default": ""},
-    "zone": {"type": "str", "default": "etcd.internal"},
-    "zone_file": {"type": "path"},
     "directory": {"type": "path"},
     "bind": {"type": "str", "default": "127.0.0.1:2379"},
     "request_timeout": {"type": "float", "default": 5.0},

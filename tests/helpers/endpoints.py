@@ -39,5 +39,4 @@ ENDPOINT_LISTS: dict[str, list[Endpoint]] = {
     "ports": [endpoint(1, port=30001), endpoint(2, port=30002), endpoint(3, port=30001)],
     "one host": [endpoint(1, host="192.0.2.9", port=30001), endpoint(2, host="192.0.2.9", port=30002)],
     "odd contexts": [endpoint(1, context=AWS), endpoint(1, context=AWS.replace(":", "@"), leader=False)],
-    "on this machine": [endpoint(1, host="127.0.0.1"), endpoint(2, host="fe80::2"), endpoint(3)],
 }

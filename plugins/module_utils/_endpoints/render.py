@@ -15,7 +15,6 @@ from .._kubeblocks.engine import Engine
 from .._kubeblocks.rules.engine import Render, RenderSettings
 from .rules import addresses as rules
 
-_SERIAL = re.compile(r"^@ IN SOA \S+ \S+ (\d+) ", re.MULTILINE)
 
 
 def render_formats(
@@ -43,21 +42,16 @@ def render_formats(
             **result,
         )
     settings = make_render_settings(params)
-    rendered = {kind: engine.formats[kind](endpoints, settings) for kind in params["render"]}
-    if "dns" in rendered:
-        earlier = Path(params["zone_file"]) if params["zone_file"] else None
-        text = earlier.read_text() if earlier and earlier.exists() else ""
-        rendered["dns"] = render_zone(engine.formats["dns"], text, endpoints, settings)
-    return rendered
+    return {kind: engine.formats[kind](endpoints, settings) for kind in params["render"]}
 
 
 def make_render_settings(params: Mapping[str, Any]) -> RenderSettings:
     """Return the settings for rendering client files, from the module's options.
 
-    The current time becomes the serial of a DNS zone, and the directory is made absolute.
+    The directory is made absolute.
     """
     folder = str(Path(params["directory"]).absolute()) if params.get("directory") else ""
-    return RenderSettings(params["name"], params["namespace"], params["zone"], int(time.time()), params["bind"], folder)
+    return RenderSettings(params["name"], params["namespace"], params["bind"], folder)
 
 
 def _find_render_problem(
@@ -84,14 +78,3 @@ def _find_render_problem(
     return ""
 
 
-def render_zone(render: Render, earlier: str, endpoints: Sequence[Mapping[str, Any]], settings: RenderSettings) -> str:
-    """Return the text of a DNS zone file for the endpoints, with a serial that only grows if the zone changes.
-
-    ``earlier`` is the text of the previous zone file, or "". Its serial is kept if nothing else differs.
-    """
-    match = _SERIAL.search(earlier)
-    if match is None:
-        return render(endpoints, settings)
-    unchanged = render(endpoints, replace(settings, serial=int(match[1])))
-    increased = replace(settings, serial=max(settings.serial, int(match[1]) + 1))
-    return unchanged if unchanged == earlier else render(endpoints, increased)

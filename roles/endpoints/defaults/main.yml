@@ -6,5 +6,4 @@ endpoints_deadline: 10
 endpoints_render: []
 endpoints_directory: ""
 endpoints_vantage: ""
-endpoints_zone: etcd.internal
 endpoints_bind: 127.0.0.1:2379

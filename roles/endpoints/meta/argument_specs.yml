@@ -31,7 +31,7 @@ argument_specs:
         type: list
         elements: str
         default: []
-        choices: [env, haproxy, envoy, dns, kubernetes]
+        choices: [env, haproxy]
       endpoints_directory:
         description: Directory on the Ansible host for rendered files. Empty to write none.
         type: path
@@ -40,10 +40,6 @@ argument_specs:
         description: "Vantage from which an address must be reachable: C(host) or a context. Empty for any."
         type: str
         default: ""
-      endpoints_zone:
-        description: Name of the DNS zone.
-        type: str
-        default: etcd.internal
       endpoints_bind:
         description: Address on which the proxy listens, as host:port.
         type: str

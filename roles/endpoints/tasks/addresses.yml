@@ -8,8 +8,6 @@
     request_timeout: "{{ kubeblocks_request_timeout or endpoints_deadline | float / 2 }}"
     render: "{{ __endpoints_render }}"
     vantage: "{{ endpoints_vantage }}"
-    zone: "{{ endpoints_zone }}"
-    zone_file: "{{ (__endpoints_directory ~ '/' ~ __endpoints_files.dns) if endpoints_directory else omit }}"
     bind: "{{ endpoints_bind }}"
     directory: "{{ __endpoints_directory if endpoints_directory else omit }}"
   run_once: true

@@ -2,9 +2,6 @@
 __endpoints_files:
   env: "{{ endpoints_result.engine }}.env"
   haproxy: haproxy.cfg
-  envoy: envoy.yaml
-  dns: zone.db
-  kubernetes: kubernetes.yaml
 # PostgreSQL has only one format.
 __endpoints_render: "{{ endpoints_render | intersect(['env']) if __endpoints_database.engine == 'postgresql' else endpoints_render }}"
 # Files of the same engine have the same names, so each further database gets a folder.

@@ -25,7 +25,7 @@ from helpers.local_etcd import LocalEtcd, find_free_ports, run_command
 from helpers.waiting import wait_until
 from lab.system import PACKAGES
 
-NAMES = RenderSettings(name="etcd", namespace="demo", zone="etcd.example.org", serial=7, bind="127.0.0.1:2379")
+NAMES = RenderSettings(name="etcd", namespace="demo", bind="127.0.0.1:2379")
 AUTHORITY = trustme.CA()
 
 
@@ -101,17 +101,10 @@ def test_haproxy_configuration_is_valid(name: str, tmp_path: Path) -> None:
 
 @pytest.mark.parametrize("bind", ["[::1]:2379", "*:2379", ":2379"])
 def test_haproxy_bind_addresses(bind: str, tmp_path: Path) -> None:
-    path = write_file(tmp_path, "haproxy", ENDPOINT_LISTS["three"], RenderSettings("etcd", "demo", "z", 1, bind))
+    path = write_file(tmp_path, "haproxy", ENDPOINT_LISTS["three"], RenderSettings("etcd", "demo", bind))
     assert run_command(find_program("haproxy"), "-c", "-f", path).returncode == 0
 
 
-@pytest.mark.parametrize("name", ENDPOINT_LISTS)
-def test_dns_zone_is_valid(name: str, tmp_path: Path) -> None:
-    path = write_file(tmp_path, "dns", ENDPOINT_LISTS[name])
-    # Names outside of the zone are not resolved, so the test does not depend on the name server of this machine.
-    done = run_command(find_program("bind9-utils"), "-i", "local", NAMES.zone, path)
-    assert done.returncode == 0, done.stdout
-    assert done.stdout.splitlines() == [f"zone {NAMES.zone}/IN: loaded serial 7", "OK"]
 
 
 # HAProxy with a real etcd
@@ -133,7 +126,7 @@ class ProxiedEtcd(LocalEtcd):
             for number, port in enumerate(self.clients)
         ]
         listed.sort(key=lambda one: not one["leader"])
-        names = RenderSettings("etcd", "demo", NAMES.zone, 1, f"127.0.0.1:{self.port}")
+        names = RenderSettings("etcd", "demo", f"127.0.0.1:{self.port}")
         self.start("haproxy", find_program("haproxy"), "-db", "-f", write_file(self.folder, "haproxy", listed, names))
         wait_until(lambda: self.put("begin"), "the first write through HAProxy")
 

@@ -169,17 +169,11 @@ def list_services(lab: Lab) -> dict[str, list[str]]:
     return {context: sorted(get_services(lab, context)) for context in DATA_PLANES}
 
 
-def test_rendered_service_in_the_control_plane(lab: Lab, inventory: Path, tmp_path: Path) -> None:
-    options = {"endpoints_render": ["kubernetes", "dns", "envoy"], "endpoints_directory": str(tmp_path)}
+def test_rendered_files_only_change_with_the_members(lab: Lab, inventory: Path, tmp_path: Path) -> None:
+    options = {"endpoints_render": ["env", "haproxy"], "endpoints_directory": str(tmp_path)}
     result = run_with_load_balancers(lab, inventory, ENDPOINTS, **options)
     assert result.code == 0, result.output
-    kubectl(lab, "control", "apply", "-f", str(tmp_path / "kubernetes.yaml"))
-    address = get_services(lab, "control")["etcd"]["spec"]["clusterIP"]
-    health = [str(program("etcd", "etcdctl")), f"--endpoints={address}:2379", "endpoint", "health", "-w", "json"]
-    # A Pod would use the name of this Service. Its address is in no certificate.
-    secure = [*make_tls_options(lab), "--insecure-skip-tls-verify"]
-    command = ["ip", "netns", "exec", lab.node("control").namespace, *health, *secure]
-    wait_until(lambda: '"health":true' in subprocess.run(command, capture_output=True, text=True, check=False).stdout)
+    assert result.changed["control"] > 0
     # The files name the leader, so the first run after an election changes them, and the second does not.
     repeated = [run_with_load_balancers(lab, inventory, ENDPOINTS, **options) for _try in range(2)]
     assert {"control": 0} in [result.changed for result in repeated], repeated[-1].output

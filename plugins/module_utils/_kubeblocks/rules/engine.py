@@ -28,8 +28,6 @@ class RenderSettings:
 
     name: str  # the name of the Cluster
     namespace: str
-    zone: str  # the DNS zone
-    serial: int  # the serial number in the SOA record of the zone
     bind: str  # the address on which a rendered proxy listens
     folder: str = ""  # the folder with the TLS files; empty if they are not written
 

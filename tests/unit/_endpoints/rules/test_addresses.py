@@ -8,10 +8,7 @@ from typing import Any
 
 import pytest
 
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._endpoints.render import (
-    render_formats,
-    render_zone,
-)
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._endpoints.render import render_formats
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._endpoints.rules.addresses import (
     Address,
     Member,
@@ -248,17 +245,6 @@ def test_reasons_not_to_render() -> None:
     assert "bind 127.0.0.1:1" in render_formats(Etcd(), params, [endpoint], {})["haproxy"]
 
 
-def test_serial_of_a_zone_increases_only_with_changes() -> None:
-    settings = RenderSettings("one", "etcd", "z", 100, "127.0.0.1:2379")
-    (endpoint,) = select_endpoints([make_member("a", 1.0)])
-    other = {**endpoint, "port": 9}
-    first = render_zone(Etcd.formats["dns"], "", [endpoint], settings)
-    assert " 100 " in first
-    assert render_zone(Etcd.formats["dns"], first, [endpoint], replace(settings, serial=200)) == first
-    assert " 200 " in render_zone(Etcd.formats["dns"], first, [other], replace(settings, serial=200))
-    assert " 101 " in render_zone(
-        Etcd.formats["dns"], first, [other], replace(settings, serial=50)
-    )  # the clock was set back
 
 
 # Name → members, contexts that are left out, expected problems.
