@@ -37,9 +37,9 @@ class RunId:
     def parse(cls, text: str) -> RunId | None:
         """Return the ID that a text ``host/boot/pid/start/namespace`` stands for, or None if it has another form."""
         parts = text.split("/")
-        if len(parts) not in (4, 5) or not parts[2].isdigit():  # earlier versions wrote no namespace
+        if len(parts) != 5 or not parts[2].isdigit():
             return None
-        return cls(parts[0], parts[1], int(parts[2]), *parts[3:])
+        return cls(parts[0], parts[1], int(parts[2]), parts[3], parts[4])
 
 
 def get_run_id() -> RunId:

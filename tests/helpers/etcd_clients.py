@@ -2,11 +2,15 @@
 
 from __future__ import annotations
 
+import base64
+import itertools
 import json
 import ssl
 import subprocess
 import threading
-from dataclasses import replace
+import time
+import uuid
+from collections import deque
 from typing import Any
 
 import urllib3
@@ -15,6 +19,7 @@ from helpers.etcd_repairs import run_in_member
 from helpers.load_balancers import ETCD
 from helpers.local_etcd import make_time_limits
 from helpers.playbooks import call_module, kubectl, make_contexts
+from helpers.waiting import wait_for
 from lab.build.programs import program
 from lab.settings import Lab
 
@@ -141,7 +146,7 @@ class Writer:
         numbers = [number for number, _moment in self.acknowledged]
         addresses = itertools.cycle(endpoints.split(","))
         query = {"key": _encode(self._prefix), "range_end": _encode(f"{self._prefix}~")}
-        response = wait_until(lambda: self._post(next(addresses), "range", query, 20), "etcd returns the keys", 180)
+        response = wait_for(lambda: self._post(next(addresses), "range", query, 20), timeout=180)
         stored = {entry["key"]: entry.get("value") for entry in response.get("kvs", [])}
         return [number for number in numbers if stored.get(self._make_key(number)) != _encode(str(number))]
 

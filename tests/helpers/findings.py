@@ -11,7 +11,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._report im
 # Nobody may accept these findings: the run would write to the wrong cluster or to none, or write something unreadable.
 NEVER_ACCEPTED = frozenset(
     {"access.credential", "api.unreachable", "context.missing", "inventory.server"}
-    | {"exposure.one_load_balancer", "exposure.vke_subnet", "postgresql.no_tls"}
+    | {"exposure.one_load_balancer", "exposure.vke_subnet"}
     | {"failback.credential", "failback.empty_disk", "failback.identity", "failback.orphans", "failback.member"}
     | {"failback.not_alive", "failover.context_duplicate", "failover.identity", "failover.no_data_plane_left"}
     | {"failover.not_dead", "failover.operation_in_progress", "failover.release_differs", "failover.unknown_context"}

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import base64
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
@@ -13,17 +12,14 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.memb
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.probe import make_member_command
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.reach import parse_endpoint_health
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.rules.probe import parse_member_view
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.credentials import Credentials
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.members import read_members
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.database import Database
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.members import MemberSample
-from helpers.local_etcd import FirstMember, IsolatedEtcd, LocalEtcd, SteadyEtcd
-from helpers.playbooks import call_module, kubectl
+from helpers.local_etcd import FirstMember, IsolatedEtcd
 from helpers.waiting import wait_until
-from lab.settings import Lab
 
 VERSIONS = ["etcd35", "etcd"]
-PASSWORD = "s3cret"
+PASSWORD = "s3cret"  # noqa: S105 - of an etcd that only this test has
 DATABASE = Database("etcd", "one", "etcd")
 
 
@@ -79,5 +75,3 @@ def test_members_need_no_user(etcd: IsolatedEtcd) -> None:
     assert (view["reads"], view["by_quorum"], view["peers"]) == (False, False, {"1": False, "2": False})
     assert sorted(view["voters"]) == ["0", "1", "2"]
     assert {member["name"] for member in read_member_list(client, DATABASE.namespace, "0", 3)} == {"0", "1", "2"}
-
-

@@ -133,7 +133,7 @@ def test_ip_mode_is_proxy(clients: dict[str, Client]) -> None:
 def test_name_of_context_is_longer_than_a_label(clients: dict[str, Client]) -> None:
     """Check that a stand-in Service is created for a context whose name is too long for a label.
 
-    Older versions of this collection used the names in the kubeconfig, which can be that long.
+    An operator that was there before ``site`` keeps the names in the kubeconfig, which can be that long.
     """
     name = "gke_acme-production-databases_europe-west1_databases-production-west"
     database = Database("stand", "one", "etcd", ["k8s-1", name, "k8s-3"], 3, definition="etcd-3")

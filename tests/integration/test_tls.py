@@ -197,7 +197,7 @@ def test_renewed_certificates_of_cas_reach_the_members(etcd: Etcd) -> None:
 
 def test_cluster_of_a_tenant_gets_no_key_of_the_etcd_that_it_names(lab: Lab, etcd: Etcd) -> None:
     database = Database(NAMESPACE, "tenant", "postgresql", DATA_PLANES, 3)
-    setup = Setup("x", etcd.database.key, [], {}, 18, "", "1Gi", {}, "spilo", "haproxy", [], {}, 3, has_tls=True)
+    setup = Setup("x", etcd.database.key, [], {}, 18, "", "1Gi", {}, "spilo", "haproxy", [], {}, 3)
     broken = make_cluster(
         NAMESPACE,
         "broken",

@@ -47,8 +47,8 @@ SLEEP = "import time; time.sleep(60)"
 RUN_IDS: dict[str, RunId | None] = {
     "host/boot/42/99/4026531836": RunId("host", "boot", 42, "99", "4026531836"),
     "host/boot/42/99/": RunId("host", "boot", 42, "99"),
-    "host/boot/42/99": RunId("host", "boot", 42, "99"),
-    "host/boot/0/abcd": RunId("host", "boot", 0, "abcd"),
+    "host/boot/42/99": None,
+    "host/boot/0/abcd/": RunId("host", "boot", 0, "abcd"),
     "": None,
     "another format": None,
     "host/boot/42": None,

@@ -3,18 +3,14 @@
 
 from __future__ import annotations
 
-import re
-import time
 from collections.abc import Mapping, Sequence
-from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
 from .._kube.errors import ModuleError
 from .._kubeblocks.engine import Engine
-from .._kubeblocks.rules.engine import Render, RenderSettings
+from .._kubeblocks.rules.engine import RenderSettings
 from .rules import addresses as rules
-
 
 
 def render_formats(
@@ -76,5 +72,3 @@ def _find_render_problem(
             "result."
         )
     return ""
-
-

@@ -10,11 +10,9 @@ from __future__ import annotations
 
 import ipaddress
 import itertools
-import json
 import re
 import shlex
 from collections.abc import Callable, Iterable, Mapping, Sequence
-from string import Template
 from typing import Any
 
 from .._kubeblocks.rules.engine import RenderSettings
@@ -167,8 +165,6 @@ def _make_haproxy_name(text: str) -> str:
     Names of contexts may have any character.
     """
     return re.sub(r"[^\w.:-]", "-", text, flags=re.ASCII)
-
-
 
 
 def _make_unique(texts: Iterable[str]) -> list[str]:

@@ -55,7 +55,7 @@ def find_missing_operator_permissions(operator: Client, line: Line) -> list[Perm
 
     def get_permissions() -> list[Permission]:
         is_openshift = operator.get("/apis/config.openshift.io") is not None
-        # ClusterRoles of earlier versions lack these rules. Only OpenShift needs them.
+        # Only OpenShift needs these rules, so a ClusterRole that the user manages may lack them elsewhere.
         optional = [] if is_openshift else get_openshift_rules()
         return expand_rules(rule for rule in get_operator_rules(line) if rule not in optional)
 

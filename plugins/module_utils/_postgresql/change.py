@@ -54,7 +54,6 @@ from .rules.checks import (
     check_marks,
     check_new_volumes,
     check_quantities,
-    check_tls,
     check_unknown_use,
     explain_older_image,
     get_etcd_version,
@@ -220,7 +219,6 @@ def change(module: Module, cluster: dict[str, Any], lock: Callable[[], object], 
     # Each write first calls this. A run with an older inventory must not undo what another has done since it began.
     lock = cache(partial(lock_cluster, module, cluster, lock))
     work = Change(module, cluster, lock, connect_unmarked(module))
-    refuse(module, check_tls(work.database.key, get_setup(cluster)), "change")
     # These come first, because nothing else works with certificates that have expired, or with old addresses.
     renewal = make_renewal(module, work.clients, cluster, lock)
     renewed, connected = renewal.update(), connect_members(module, work.clients, cluster)

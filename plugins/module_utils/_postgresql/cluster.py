@@ -82,7 +82,7 @@ def make_setup(params: Mapping[str, Any], etcd: Mapping[str, Any] | None, placem
     hosts, and only serves for checks.
     """
     scope = f"{params['name']}-{secrets.token_hex(4)}"
-    setup = _add_needs(Setup(scope, etcd_hosts=[], mesh={}, has_tls=True, **_select_options(params)), params)
+    setup = _add_needs(Setup(scope, etcd_hosts=[], mesh={}, **_select_options(params)), params)
     if etcd is None:
         return setup
     store, annotations = parse_database(etcd, "etcd"), get_member_service(etcd, "etcd").get("annotations") or {}

@@ -33,7 +33,7 @@ from .repair import repair
 from .rotation import update_returned
 from .rules.accounts import parse_roles
 from .rules.backups import Archiving, check_backups, parse_archiving
-from .rules.checks import check_domains, check_etcd_version, check_tls
+from .rules.checks import check_domains, check_etcd_version
 from .rules.exporter import EXPORTER_LABEL, EXPORTER_PORT, list_exporters
 from .rules.members import (
     find_alarms,
@@ -95,11 +95,8 @@ def _inspect(clients: Mapping[str, Client], database: Database, samples: Sequenc
 def _check_takeover(cluster: Mapping[str, Any], clients: Mapping[str, Client]) -> list[str]:
     """Return the reasons why a new control plane must not create this Cluster again.
 
-    The reasons are a database without TLS, and members that run with another Patroni scope, unless a majority has the
-    scope of the Cluster.
+    Members that run with another Patroni scope are a reason, unless a majority has the scope of the Cluster.
     """
-    if findings := check_tls("PostgreSQL", get_setup(cluster)):
-        return [f"{findings[0].message}. Use that version"]
     scope, reports = get_setup(cluster).scope, read_reports(clients, parse_database(cluster, POSTGRESQL))
     scopes = {pod: report.scope for pod, report in reports.items() if report.scope}
     others = [f"{pod} has {other}" for pod, other in scopes.items() if other != scope]

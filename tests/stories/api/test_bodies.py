@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import json
 import re
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack
 from pathlib import Path
@@ -17,7 +17,6 @@ import pytest
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.objects import object_path
 from helpers.kubeblocks import APPS, SMALL_CRDS, await_crds, install_crds, make_client, make_namespace
-from helpers.local_etcd import LocalEtcd, SteadyEtcd
 from helpers.objects import create_objects, delete_objects, delete_paths, write_objects
 from helpers.playbooks import AuditLog, get_control_plane_uid, kubectl, make_contexts, run_modules
 from lab.build.oci import REGISTRY
@@ -154,8 +153,6 @@ def lab(api_lab: Lab) -> Iterator[Lab]:
             stack.enter_context(create_objects(api_lab, node.name, make_namespace("two")))
         stack.enter_context(create_objects(api_lab, "control", POD_ROLE))
         yield api_lab
-
-
 
 
 def remove_variable_parts(result: dict[str, Any]) -> dict[str, Any]:

@@ -121,7 +121,7 @@ def test_new_installation(prepared_lab: Lab, tmp_path: Path) -> None:
 
 
 def write_old_record(lab: Lab, names: dict[str, str]) -> None:
-    """Write the record of contexts as older versions did: with the names in the kubeconfig, and no hosts.
+    """Write the record of contexts of an inventory whose hosts have the names of their contexts in the kubeconfig.
 
     ``names`` maps each node of the lab to the name of its context.
     """
@@ -137,8 +137,8 @@ def write_old_record(lab: Lab, names: dict[str, str]) -> None:
     kubectl(lab, "control", "apply", "-f", "-", stdin=json.dumps(body))
 
 
-def test_older_installation(prepared_lab: Lab, tmp_path: Path) -> None:
-    """Check that an older installation keeps its names in KubeBlocks if hosts and contexts have other names.
+def test_renamed_hosts(prepared_lab: Lab, tmp_path: Path) -> None:
+    """Check that an installation keeps its names in KubeBlocks if its hosts get other names than their contexts.
 
     The names also stay while a cluster is unreachable.
     """

@@ -105,8 +105,6 @@ def test_haproxy_bind_addresses(bind: str, tmp_path: Path) -> None:
     assert run_command(find_program("haproxy"), "-c", "-f", path).returncode == 0
 
 
-
-
 # HAProxy with a real etcd
 
 

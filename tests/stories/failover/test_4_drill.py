@@ -2,32 +2,18 @@
 
 from __future__ import annotations
 
-import tempfile
-from pathlib import Path
 from typing import Any
 
 from helpers.dead_cluster import (
     DEAD,
-    is_status_correct,
-    kill_when_marked,
-    list_stand_ins,
 )
 from helpers.failover import (
-    SHORT_WINDOW,
-    get_marks,
-    have_marks,
     retry_while_uncertain,
     run_with_short_window,
 )
-from helpers.load_balancers import (
-    LOAD_BALANCER_VARIABLES,
-)
 from helpers.playbooks import (
-    BIN,
     AuditLog,
 )
-from helpers.waiting import wait_until
-from lab import faults
 from lab.settings import Lab
 
 
@@ -39,5 +25,3 @@ def test_drill_writes_nothing(lab: Lab) -> None:
     assert "it is assumed to be dead" in result.output
     assert "if k8s-1 or k8s-3 fails too, writes stop" in result.output
     assert audit.writes() == {node.name: [] for node in lab.nodes}
-
-

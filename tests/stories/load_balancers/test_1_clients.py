@@ -13,7 +13,7 @@ from typing import Any
 import pytest
 
 from helpers.capture import capturing_lab
-from helpers.etcd_clients import Writer, etcdctl, exec_etcdctl, get_metrics, get_services, make_tls_options
+from helpers.etcd_clients import Writer, etcdctl, exec_etcdctl, get_metrics, get_services
 from helpers.labs import inject_faults
 from helpers.load_balancers import (
     DATA_PLANES,
@@ -29,7 +29,6 @@ from helpers.load_balancers import (
 from helpers.playbooks import SITE, call_module, kubectl, make_contexts, run_module, run_playbook
 from helpers.waiting import wait_until
 from lab import faults
-from lab.build.programs import program
 from lab.settings import Lab
 
 

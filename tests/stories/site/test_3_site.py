@@ -66,11 +66,8 @@ def test_second_run_changes_nothing(lab: Lab) -> None:
     raise AssertionError(requests)
 
 
-def test_names_of_an_older_installation_are_kept(lab: Lab, tmp_path: Path) -> None:
-    """Check that ``site`` changes nothing if the hosts of the inventory get other names than their contexts.
-
-    Older versions used the names in the kubeconfig as the names in KubeBlocks, as this lab does.
-    """
+def test_names_are_kept_when_hosts_are_renamed(lab: Lab, tmp_path: Path) -> None:
+    """Check that ``site`` changes nothing if the hosts of the inventory get other names than their contexts."""
 
     def rename_hosts(inventory: Any) -> None:
         hosts = inventory["data_plane"]["hosts"]

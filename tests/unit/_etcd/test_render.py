@@ -4,10 +4,8 @@ from __future__ import annotations
 
 import re
 import shlex
-from typing import Any
 
 import pytest
-import yaml
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.render import FORMATS, LEADER, NOT_REACHED
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.engine import RenderSettings
@@ -78,18 +76,6 @@ def test_server_names_of_haproxy_are_unique() -> None:
     assert re.findall(r"^    server (\S+)", text, re.M) == [f"a-b.etcd-etcd-0{end}" for end in ("", "-2", "-3")]
 
 
-
-
-
-
-
-
-
-
-
-
-
-
 @pytest.mark.parametrize("kind", FORMATS)
 @pytest.mark.parametrize("name", ENDPOINT_LISTS)
 def test_comments_on_unreachable_members_and_the_leader(kind: str, name: str) -> None:
@@ -97,16 +83,10 @@ def test_comments_on_unreachable_members_and_the_leader(kind: str, name: str) ->
     notes = {note: [line for line in lines if note in line] for note in (NOT_REACHED, LEADER)}
     assert all(line.lstrip().startswith("#") for noted in notes.values() for line in noted)
     assert len(notes[NOT_REACHED]) == sum(not entry["reached"] for entry in ENDPOINT_LISTS[name])
-    leaders = (
-        sum(entry["leader"] for entry in ENDPOINT_LISTS[name]) if kind == "haproxy" else len(notes[LEADER])
-    )
+    leaders = sum(entry["leader"] for entry in ENDPOINT_LISTS[name]) if kind == "haproxy" else len(notes[LEADER])
     assert len(notes[LEADER]) == leaders
-
-
 
 
 @pytest.mark.parametrize("bind", ["127.0.0.1:2379", "[::1]:23790", "*:2379", ":2379"])
 def test_bind_address(bind: str) -> None:
     assert f"    bind {bind}" in render("haproxy", "three", RenderSettings("etcd", "demo", bind))
-
-

@@ -6,7 +6,6 @@ The functions are pure.
 
 from __future__ import annotations
 
-import re
 from collections.abc import Mapping, Sequence
 from typing import Any
 
@@ -59,7 +58,7 @@ def is_replaced(mark: Mapping[str, Any], recorded: Mapping[str, str] | None) -> 
 def _report_active_mark(name: str, entry: Mapping[str, Any]) -> Finding:
     """Return the finding that says since when, by whom and why a context is marked."""
     words = [f"since {entry['since']}"] if entry.get("since") else []
-    author = re.sub(r" \(([^/]*)/.*\)$", r" on \1", entry.get("by", ""))  # earlier versions added the ID of the run
+    author = entry.get("by", "")
     words += [f"by {author}"] if author else []
     words += [f"for {entry['purpose']}"] if entry.get("purpose") else []
     words += [f"({entry.get('why') or 'no failover_reason was given'})"] if author else []

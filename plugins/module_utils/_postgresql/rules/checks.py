@@ -143,13 +143,6 @@ def check_home(key: str, home: str, placement: Sequence[str]) -> list[Finding]:
     return [FatalFinding("postgresql.option", key, message, impact, cure)] if home and home not in placement else []
 
 
-def check_tls(key: str, setup: Setup) -> list[Finding]:
-    """Return a refusal if an earlier version of this collection has created the PostgreSQL without TLS."""
-    message, impact = "an earlier version has created it without TLS", "every Pod that reaches its etcd controls it"
-    cure = "It goes on as it is. Run backup, and restore it under a new name, with a new etcd"
-    return [] if setup.has_tls else [FatalFinding("postgresql.no_tls", key, message, impact, cure)]
-
-
 def check_in_use(values: Mapping[str, str], reports: Mapping[str, Report]) -> list[Finding]:
     """Return a refusal for each parameter that is too low for a member's prepared transactions or slots.
 

@@ -74,7 +74,6 @@ class Setup:
     locales: Sequence[str] = field(default_factory=list)  # of the databases in the inventory
     # Whether the database has ever had a logical slot. A server with such a slot only starts if its wal_level fits.
     is_logical: bool = False
-    has_tls: bool = False  # Only false if an earlier version of this collection has created the database.
     # Etcd member → its context, if the members use load balancers. It is empty in a mesh.
     etcd_contexts: Mapping[str, str] = field(default_factory=dict)
     # What the database is restored from. It is empty when the restore is finished.

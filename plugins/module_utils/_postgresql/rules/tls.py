@@ -31,7 +31,7 @@ def list_copies(cluster: Mapping[str, Any]) -> list[Copy]:
     """Return descriptions of the two Secrets with certificates that are kept beside each member.
 
     The first Secret has the certificate of the PostgreSQL, and the second has the client certificate for its
-    coordinator. The list is empty if an earlier version of this collection has created the database without TLS.
+    coordinator.
     """
     database, setup = parse_database(cluster, POSTGRESQL), get_setup(cluster)
     members = (POSTGRESQL, database.labels)
@@ -41,8 +41,7 @@ def list_copies(cluster: Mapping[str, Any]) -> list[Copy]:
         Reader(*poolers, make_command(tls, str(places.POOL_PORT))),
     ]
     own, of_etcd = ({name: name for name in names} for names in ((TRUSTED, CERTIFICATE, KEY), (TRUSTED, CLIENT)))
-    copies = [
+    return [
         Copy(database.key, database, get_files_name(database.name), own, str(places.TLS), readers),
         Copy(setup.etcd, database, get_etcd_secret_name(database), of_etcd, str(places.ETCD_TLS), [Reader(*members)]),
     ]
-    return copies if setup.has_tls else []

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from dataclasses import replace
 from typing import Any
 
 import pytest
@@ -25,7 +24,6 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblock
     POD_NAME_LABEL,
     Database,
 )
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.engine import RenderSettings
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.members import (
     ListedMember,
     MemberSample,
@@ -229,7 +227,7 @@ def test_changed_address() -> None:
 
 def test_reasons_not_to_render() -> None:
     params: dict[str, Any] = {"namespace": "etcd", "name": "one", "contexts": [], "vantage": ""}
-    params |= {"zone_file": None, "zone": "z", "bind": "127.0.0.1:1", "render": ["haproxy"]}
+    params |= {"bind": "127.0.0.1:1", "render": ["haproxy"]}
     assert render_formats(Etcd(), params | {"render": []}, [], {}) == {}
     with pytest.raises(ModuleError, match="cannot render the endpoints of etcd/one: no member has an address"):
         render_formats(Etcd(), params, [], {})
@@ -243,8 +241,6 @@ def test_reasons_not_to_render() -> None:
     with pytest.raises(ModuleError, match="k8s-3 did not respond in time, so addresses may be missing"):
         render_formats(Etcd(), params, [endpoint], {}, ["k8s-3"])
     assert "bind 127.0.0.1:1" in render_formats(Etcd(), params, [endpoint], {})["haproxy"]
-
-
 
 
 # Name → members, contexts that are left out, expected problems.

@@ -32,7 +32,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblock
 )
 
 MARKED_DEPLOYMENTS = {"kubeblocks": ["k8s-2"], "kubeblocks-dataprotection": ["k8s-2"]}
-RECORD = {"k8s-2": {"state": "marked", "since": "2026-11-25T20:00:00Z", "by": "root (a/b/1/2)", "why": "fire"}}
+RECORD = {"k8s-2": {"state": "marked", "since": "2026-11-25T20:00:00Z", "by": "root on a", "why": "fire"}}
 # Name → record of marks, disabled contexts of each Deployment, findings.
 MARKS: dict[str, tuple[dict[str, Any], dict[str, list[str]], list[str]]] = {
     "no marks": ({}, {"kubeblocks": []}, []),
