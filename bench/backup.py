@@ -18,7 +18,7 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any, NamedTuple
 
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod import places
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._guard import places
 from figures import RUNS, format_median, machine, warn_if_busy
 from helpers.containers import Pod
 from helpers.local_backups import Backups, make_archived, make_store

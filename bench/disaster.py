@@ -12,7 +12,7 @@ from contextlib import ExitStack
 from itertools import pairwise
 from pathlib import Path
 
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.archive import list_copies
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._guard.backup.archive import list_copies
 from figures import RUNS, format_median, machine, warn_if_busy
 from helpers.etcd_repairs import succeed
 from helpers.lab_backups import await_base, make_store, prepare_lab, read_keys, restore_in_new_clusters

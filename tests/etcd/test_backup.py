@@ -18,9 +18,9 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.snap
     save_snapshot,
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.volume import read_sizes
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._guard.places import read_processes
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ApiError
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.credentials import Credentials
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.places import read_processes
 from helpers.local_etcd import FirstMember, IsolatedEtcd, run_command
 from helpers.waiting import wait_until
 from lab.build.programs import program

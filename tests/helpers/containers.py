@@ -234,9 +234,12 @@ class Pod:
         path.mkdir(parents=True)
         group = self.body["spec"].get("securityContext", {}).get("fsGroup", 0)
         if source := volume.get("configMap"):
-            for name, text in self.objects["ConfigMap", source["name"]]["data"].items():
-                (path / name).write_text(text)
-                (path / name).chmod(source.get("defaultMode", 0o644))
+            data = self.objects["ConfigMap", source["name"]]["data"]
+            for item in source.get("items") or [{"key": key, "path": key} for key in data]:
+                file = path / item["path"]
+                file.parent.mkdir(exist_ok=True)
+                file.write_text(data[item["key"]])
+                file.chmod(source.get("defaultMode", 0o644))
             return path
         if source := volume.get("secret"):
             for name, text in self.objects["Secret", source["secretName"]]["data"].items():

@@ -7,9 +7,9 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import Any, NamedTuple
 
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._guard.places import POOL_PORT
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.keeper_pod import is_ready
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.keepers import KEEPER_LABEL
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.places import POOL_PORT
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.objects import LABEL
 from helpers.kubeblocks import make_client
 from helpers.playbooks import kubectl

@@ -20,8 +20,8 @@ from functools import cache
 from itertools import pairwise
 from typing import NamedTuple
 
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod import election
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.election import (
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._guard.election import election
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._guard.election.election import (
     EMPTY,
     PRIMARY,
     STANDBY,

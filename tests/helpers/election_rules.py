@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod import election
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._guard.election import election
 from helpers import election_model
 from helpers.election_model import Model, Result
 from helpers.mutations import load_module

@@ -9,9 +9,9 @@ from typing import Any
 
 import pytest
 
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._guard.places import STOP
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ModuleError
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.alone import restore
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.places import STOP
 from helpers.local_faults import break_data, restart
 from helpers.local_postgresql import LocalCluster, LocalPostgreSQL
 from helpers.waiting import wait_for

@@ -9,13 +9,10 @@ from datetime import UTC, datetime
 from pathlib import Path
 from typing import Any
 
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._guard import places
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._guard.backup import backup_commands, recovery
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube import probe_pod
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql import backups, engine
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod import (
-    backup_commands,
-    places,
-    recovery,
-)
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.restore import choose_source
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.backups import (
     Archiving,

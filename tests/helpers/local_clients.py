@@ -10,7 +10,7 @@ from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from pathlib import Path
 
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.places import (
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._guard.places import (
     GUARD_PORT,
     POOL_PORT,
     PORT,

@@ -27,10 +27,10 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd impo
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.restore import view
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.restore.database import RestoredDatabase
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.restore.from_backup import restore_backup
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._guard.places import FILES, PASSWORDS
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ModuleError
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.patroni import hold
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.places import FILES, PASSWORDS
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.settings import get_programs
 from ansible_collections.kubeblocks.multicluster.plugins.modules import database_backup
 from helpers.containers import Pod

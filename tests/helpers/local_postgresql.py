@@ -25,6 +25,18 @@ import yaml
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._contexts import Contexts
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.rules.configuration import make_config_map
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._guard.election.election import (
+    MEMBERS,
+    PRIMARY,
+    State,
+)
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._guard.election.peers import parse_state
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._guard.places import (
+    DISMISSED,
+    GUARDED,
+    OUTSIDERS,
+    STOP,
+)
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.objects import object_path
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.authority import create_authority
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.clusters import cluster_path
@@ -40,18 +52,6 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresq
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.patroni import (
     read_member,
     read_reports,
-)
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.election import (
-    MEMBERS,
-    PRIMARY,
-    State,
-)
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.peers import parse_state
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.places import (
-    DISMISSED,
-    GUARDED,
-    OUTSIDERS,
-    STOP,
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules import objects
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.backups import (

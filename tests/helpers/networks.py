@@ -9,7 +9,7 @@ import subprocess
 from contextlib import suppress
 from pathlib import Path
 
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.places import read_processes
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._guard.places import read_processes
 from helpers.waiting import TIMEOUT
 from lab.system import run
 

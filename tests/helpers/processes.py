@@ -9,7 +9,7 @@ import os
 import signal
 from contextlib import suppress
 
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.places import read_processes
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._guard.places import read_processes
 
 
 def kill_tree(pid: int) -> None:

@@ -11,8 +11,7 @@ from typing import Any
 
 import pytest
 
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.patroni import send
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.places import (
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._guard.places import (
     API_PORT,
     CA,
     COPY_PASSWORD,
@@ -22,6 +21,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresq
     STREAM_PASSWORD,
     VERIFIED,
 )
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.patroni import send
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.members import (
     find_foreign_settings,
     find_other_parameters,

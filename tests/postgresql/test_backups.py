@@ -10,10 +10,8 @@ from pathlib import Path
 
 import pytest
 
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._guard.backup.backup_commands import list_archives
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ModuleError
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.backup_commands import (
-    list_archives,
-)
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.restore import read_result
 from helpers.local_backups import Backups, check_rows_until, make_archived, run_archived
 from helpers.s3_store import CREDENTIALS, KEY

@@ -8,13 +8,13 @@ from contextlib import ExitStack
 
 import pytest
 
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.patroni import hold
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.places import (
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._guard.places import (
     CONFIGURATION,
     GUARD_PORT,
     PORT,
     STOP,
 )
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.patroni import hold
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.settings import (
     ETCD_PORT,
     POSTGRESQL,

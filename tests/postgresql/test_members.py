@@ -8,9 +8,10 @@ from pathlib import Path
 
 import pytest
 
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod import commands, peers
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.election import EMPTY
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.places import (
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._guard import commands
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._guard.election import peers
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._guard.election.election import EMPTY
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._guard.places import (
     COPY_PASSWORD,
     GUARD_SOCKET,
     PORT,

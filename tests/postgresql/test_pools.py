@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
 from pathlib import Path
 
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.places import POOL_SIZE
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._guard.places import POOL_SIZE
 from helpers.local_faults import diverted, frozen, restart
 from helpers.local_postgresql import LocalCluster, LocalPostgreSQL
 from helpers.teams import IS_SLEEPING, Teams

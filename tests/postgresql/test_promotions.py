@@ -6,7 +6,7 @@ from contextlib import ExitStack
 
 import pytest
 
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.election import WARM
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._guard.election.election import WARM
 from helpers.local_clients import begin_savepoints, make_checkpoints, make_wal_statement
 from helpers.local_faults import (
     cut,

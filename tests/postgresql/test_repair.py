@@ -12,11 +12,11 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._guard.places import FILES, VOLUME
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ApiError, ModuleError
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql import volumes
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.patroni import change_volume
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.places import FILES, VOLUME
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.roll import MemberRoll
 from helpers.last_member import go_on_alone, leave_one_that_starts, read_offer
 from helpers.local_faults import BROKEN_CONTROL, break_data, cut_off, cut_off_primary, frozen, frozen_child, lagging

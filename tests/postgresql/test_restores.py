@@ -12,10 +12,10 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._guard.backup import backup_commands
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ModuleError
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.clusters import cluster_path
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql import restore
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod import backup_commands
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.backups import (
     describe_databases,
 )

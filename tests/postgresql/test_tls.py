@@ -9,16 +9,16 @@ from functools import partial
 
 import pytest
 
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ApiError
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.authority import create_authority
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.patroni import may_copy, send
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.places import (
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._guard.places import (
     API_PORT,
     DATA,
     GUARD_PORT,
     POOL_PORT,
     PORT,
 )
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ApiError
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.authority import create_authority
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.patroni import may_copy, send
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.objects import PORTS
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.tls import list_names
 from helpers.attacks import INTRUDER, get_server_pem, make_input

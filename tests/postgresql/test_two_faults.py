@@ -11,8 +11,8 @@ from contextlib import ExitStack, contextmanager
 
 import pytest
 
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._guard.places import PORT
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.patroni import send
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.places import PORT
 from helpers.local_faults import (
     cut,
     cut_off,

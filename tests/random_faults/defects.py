@@ -21,24 +21,24 @@ class Change(NamedTuple):
 DEFECTS = {
     # A half-fetched segment hides WAL, and a winner that restarts is promoted without it.
     "half-segment": [
-        Change("wrappers.py", "wal_files.prepare_start()", "pass"),
-        Change("member.py", "wal_files.find_highest_timeline() > position.timeline", "False"),
-        Change("member.py", " or read_run()[0] != self._won.run", ""),
+        Change("patroni/wrappers.py", "wal_files.prepare_start()", "pass"),
+        Change("election/member.py", "wal_files.find_highest_timeline() > position.timeline", "False"),
+        Change("election/member.py", " or read_run()[0] != self._won.run", ""),
         Change("server.py", "read_run()[0] == run and ", ""),
     ],
-    "hanging-disk": [Change("health.py", "now - max(self._flushed, unhindered)", "0")],
+    "hanging-disk": [Change("election/health.py", "now - max(self._flushed, unhindered)", "0")],
     "vote-needs-sql": [Change("server.py", "earlier.role not in STANDBYS and not self._is_whole_standby()", "True")],
-    "partial-segment": [Change("member.py", "wal_files.restore_partial_segments(own.forks)", "pass")],
+    "partial-segment": [Change("election/member.py", "wal_files.restore_partial_segments(own.forks)", "pass")],
     # What a member has received and not replayed does not count in an election.
     "replayed-position": [Change("wal_files.py", "if scan is None:", "if scan is None or known:")],
     # A member that has voted goes on confirming the commits of the old primary.
     "vote-keeps-stream": [
         Change("files.py", "    STREAM_PASSWORD.unlink(missing_ok=True)\n", ""),
-        Change("member.py", "        STREAM_PASSWORD.unlink(missing_ok=True)\n", ""),
+        Change("election/member.py", "        STREAM_PASSWORD.unlink(missing_ok=True)\n", ""),
     ],
     # Patroni recovers a standby as a primary, which adds WAL that looks like the latest commits.
-    "single-user": [Change("wrappers.py", 'if "--single" in arguments:', "if False:")],
-    "winner-lacks-wal": [Change("election.py", " and own.position >= voter", "")],
+    "single-user": [Change("patroni/wrappers.py", 'if "--single" in arguments:', "if False:")],
+    "winner-lacks-wal": [Change("election/election.py", " and own.position >= voter", "")],
 }
 
 

@@ -7,11 +7,7 @@ from contextlib import AbstractContextManager
 from enum import Enum, auto
 from typing import NamedTuple
 
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.places import (
-    API_PORT,
-    GUARD_PORT,
-    PORT,
-)
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._guard.places import API_PORT, GUARD_PORT, PORT
 from helpers import local_faults as faults
 from helpers.local_postgresql import LocalCluster, LocalPostgreSQL
 

@@ -12,8 +12,8 @@ from dataclasses import dataclass, field
 from functools import partial
 from itertools import combinations
 
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._guard.places import DATA
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ApiError
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.places import DATA
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.settings import POSTGRESQL
 from helpers import local_clients as clients
 from helpers import local_faults as faults

@@ -8,6 +8,7 @@ from collections.abc import Mapping
 from contextlib import suppress
 from functools import partial
 
+from .._guard.places import PORT
 from .._kube.client import Client
 from .._kube.errors import ApiError
 from .._kube.objects import collection_path
@@ -16,7 +17,6 @@ from .._kube.parallel import query_all
 from .._kubeblocks.rules.database import Database
 from .._kubeblocks.rules.members import get_pod_phase
 from .patroni import try_ports
-from .pod.places import PORT
 from .rules.members import parse_closed_ports
 from .rules.objects import LABEL
 

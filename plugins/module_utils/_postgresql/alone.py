@@ -7,6 +7,7 @@ from collections.abc import Mapping
 from typing import Any
 
 from .._contexts import Contexts
+from .._guard.election.election import choose_lone_number
 from .._kube.client import Client
 from .._kube.cluster_info import require_cluster_uid
 from .._kube.errors import ModuleError
@@ -18,7 +19,6 @@ from .._module import Module
 from .._run_lock import hold_lock
 from .members import require_members
 from .patroni import read_reports, tell_guard
-from .pod.election import choose_lone_number
 from .rules.alone import (
     USED_NUMBER,
     find_lone_member,

@@ -17,6 +17,9 @@ from pathlib import Path
 from typing import Any
 
 from .._contexts import Contexts
+from .._guard import places
+from .._guard.backup import backup_commands
+from .._guard.backup.archive import describe_time
 from .._kube.client import Client
 from .._kube.cluster_info import require_cluster_uid
 from .._kube.compare import contains
@@ -29,8 +32,6 @@ from .._kubeblocks.rules.database import Database
 from .._module import Module
 from .._report import FatalFinding, Finding, make_line, remember_secrets
 from .patroni import read_reports
-from .pod import backup_commands, places
-from .pod.archive import describe_time
 from .rules.backups import CREDENTIALS, check_earlier_archives, get_folder, make_store_settings
 from .rules.objects import POD_SECURITY, TOOLS_VOLUME, make_rclone_container, make_store_secret, make_temporary_volume
 from .rules.programs import make_command, read_programs
@@ -44,18 +45,18 @@ _UNPACK = ["sh", "-c", f"head -n 1 | base64 -d | tar -xzC {_ROOT}"]
 
 
 class CommandError(Exception):
-    """Report that a command of pod/backup_commands.py has failed, with only the reason as the text."""
+    """Report that a command of _guard/backup/backup_commands.py has failed, with only the reason as the text."""
 
 
 @dataclass(frozen=True)
 class Commands:
-    """Run the commands of pod/backup_commands.py in one container."""
+    """Run the commands of _guard/backup/backup_commands.py in one container."""
 
     client: Client
     container: tuple[str, str, str]  # The namespace, the Pod and the name of the container.
 
     def run(self, command: Callable[..., Any], *arguments: Any, seconds: float = _SECONDS) -> dict[str, Any]:
-        """Run a function of pod/backup_commands.py in the container, and return the dictionary that it returns.
+        """Run a function of the guard's backup_commands.py in the container, and return its dictionary.
 
         The arguments are sent as JSON, and ``seconds`` is the timeout. Raises CommandError if the command fails, and
         ApiError if it cannot be run.
@@ -208,8 +209,8 @@ def check_store(
 def describe_last_commit(seconds: object) -> str:
     """Return a phrase that gives the time of the last commit of a restored database.
 
-    ``seconds`` is that time since the epoch, as pod/recovery.py returns it. Without a valid time, the phrase says that
-    the last commit is in the base backup.
+    ``seconds`` is that time since the epoch, as _guard/backup/recovery.py returns it. Without a valid time, the phrase
+    says that the last commit is in the base backup.
     """
     if not isinstance(seconds, float) or not 0 < seconds < 2**36:
         return "its last commit is in the base backup"

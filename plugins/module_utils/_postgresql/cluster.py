@@ -10,6 +10,8 @@ from functools import partial
 from typing import Any
 
 from .._contexts import Contexts
+from .._guard.election.election import MEMBERS
+from .._guard.places import API_PORT
 from .._kube.client import Client
 from .._kube.errors import ModuleError
 from .._kube.nodes import count_usable_nodes
@@ -45,8 +47,6 @@ from .backups import check_store, open_pod, read_key, read_store_settings
 from .links import connect_members
 from .members import read_cluster_uids
 from .passwords import make_passwords, read_passwords
-from .pod.election import MEMBERS
-from .pod.places import API_PORT
 from .remains import delete_remains, extend_record
 from .restore import choose_source
 from .rules import roles

@@ -8,6 +8,8 @@ from contextlib import suppress
 from types import MappingProxyType
 from typing import Any
 
+from .._guard.election.election import MEMBERS
+from .._guard.places import API_PORT, GUARD_PORT, POOL_PORT, PORT, get_database_name
 from .._kube.client import Client
 from .._kube.errors import ApiError
 from .._kubeblocks.engine import Dependence, Engine, Home, Inspection, Parts, Takeover
@@ -26,8 +28,6 @@ from .leader import Switchover
 from .links import read_links
 from .passwords import find_changed_passwords
 from .patroni import dismiss, inspect_member, make_probe, parse_state, read_member, read_reports, time_addresses
-from .pod.election import MEMBERS
-from .pod.places import API_PORT, GUARD_PORT, POOL_PORT, PORT, get_database_name
 from .remains import delete_remains, list_etcds
 from .repair import repair
 from .rotation import update_returned

@@ -10,6 +10,7 @@ from functools import cached_property
 from itertools import product
 from typing import Any
 
+from .._guard.election.election import MEMBERS
 from .._kube.client import Client
 from .._kube.errors import ApiError, ModuleError
 from .._kube.objects import Change, Removal, Writes, decode_secret, object_path, plan_changes, write_steps
@@ -22,7 +23,6 @@ from .._kubeblocks.rules.tls import PUBLISHED
 from .._kubeblocks.tls import read_files
 from .._module import Module
 from .._report import remember_secrets
-from .pod.election import MEMBERS
 from .rules.logins import Login, Logins, is_obsolete, make_record, make_secrets, parse_record
 
 _SECONDS = 30.0

@@ -10,6 +10,7 @@ import hashlib
 import secrets
 from collections.abc import Collection, Mapping
 
+from .._guard.election.election import MEMBERS
 from .._kube.client import Client
 from .._kube.errors import ModuleError
 from .._kube.objects import decode_secret, object_path
@@ -18,7 +19,6 @@ from .._kubeblocks.rules.agreement import choose_version, list_versions
 from .._kubeblocks.rules.database import Database
 from .._report import remember_secrets
 from .patroni import run_sql
-from .pod.election import MEMBERS
 from .rules.accounts import (
     ACCOUNTS,
     ROLES,

@@ -14,6 +14,8 @@ from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from typing import Any
 
+from .._guard import commands, volume
+from .._guard.places import DISMISSED, STOP
 from .._kube.client import Client
 from .._kube.errors import ApiError
 from .._kube.networks import format_host_port
@@ -23,8 +25,6 @@ from .._kubeblocks.rules.database import Database
 from .._kubeblocks.rules.engine import Target, Times
 from .._kubeblocks.rules.members import MemberState, parse_sizes
 from .._report import make_line
-from .pod import commands, volume
-from .pod.places import DISMISSED, STOP
 from .rules.accounts import READ_ROLES
 from .rules.backups import READ_ARCHIVING
 from .rules.changes import READ_SETTINGS
@@ -129,7 +129,7 @@ def read_reports(clients: Mapping[str, Client], database: Database, *, asks_serv
 
 
 def _make_command(function: Callable[..., None], *arguments: str) -> list[str]:
-    """Return the command that runs a function of pod/commands.py in the container of a member."""
+    """Return the command that runs a function of _guard/commands.py in the container of a member."""
     return make_command(commands, function.__name__, *arguments)
 
 
@@ -167,7 +167,7 @@ def send(
 def tell_guard(client: Client, namespace: str, pod: str, path: str) -> None:
     """Send a POST request to the guard of a member, and raise ApiError if it refuses or does not respond.
 
-    pod/guard.py lists the paths, such as ``cancel-switchover``.
+    _guard/daemon.py lists the paths, such as ``cancel-switchover``.
     """
     command = [*make_guard_request("POST", path), "--max-time", f"{_WRITE_SECONDS:g}"]
     if client.execute(namespace, pod, POSTGRESQL, command, _WRITE_SECONDS + 10)[0]:
@@ -208,7 +208,7 @@ def release(client: Client, namespace: str, pod: str) -> None:
 
 
 def change_volume(client: Client, namespace: str, pod: str, command: str) -> None:
-    """Run a command of pod/volume.py in a member: ``delete-data``, ``use-reserve`` or ``renew-reserve``.
+    """Run a command of _guard/volume.py in a member: ``delete-data``, ``use-reserve`` or ``renew-reserve``.
 
     For the first two, ``hold`` must have stopped the member. Raises ApiError if the command fails.
     """

@@ -8,6 +8,7 @@ from dataclasses import replace
 from typing import Any
 
 from .._contexts import Contexts
+from .._guard.election.election import MEMBERS
 from .._kube.client import Client
 from .._kube.cluster_info import is_ready
 from .._kube.errors import ApiError, ModuleError
@@ -22,7 +23,6 @@ from .._module import Module
 from .._report import Finding
 from .backups import check_store, read_store_settings
 from .cluster import check_request, make_setup, refuse
-from .pod.election import MEMBERS
 from .rules.checks import check_etcd_layout, check_etcd_version, check_home, get_etcd_version, has_tls
 from .rules.settings import POSTGRESQL
 from .rules.setup import Setup

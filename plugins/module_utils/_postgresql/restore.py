@@ -14,6 +14,9 @@ from contextlib import suppress
 from functools import partial
 from typing import Any
 
+from .._guard.backup import backup_commands
+from .._guard.backup.archive import Source
+from .._guard.places import RESTORE_RESULT
 from .._kube.client import Client
 from .._kube.errors import ApiError, ModuleError
 from .._kube.wait import wait_until
@@ -24,9 +27,6 @@ from .._module import Module
 from .._report import format_table, make_line
 from .backups import CommandError, Commands, describe_last_commit
 from .patroni import read_reports, run_sql
-from .pod import backup_commands
-from .pod.archive import Source
-from .pod.places import RESTORE_RESULT
 from .rules.backups import (
     describe_archives,
     describe_databases,
@@ -79,7 +79,7 @@ def get_request(module: Module) -> dict[str, Any]:
 def _ask_store(
     module: Module, pod: Commands, origin: str, command: Callable[..., Any], *arguments: Any
 ) -> dict[str, Any]:
-    """Run a command of pod/backup_commands.py on the origin's folder, and return its answer or raise ModuleError."""
+    """Run one of the guard's backup commands on the origin's folder, and return its answer or raise ModuleError."""
     try:
         return pod.run(command, get_folder(module.params["backup"], origin), *arguments)
     except CommandError as problem:
@@ -201,7 +201,7 @@ def _parse_segment(output: str) -> str | None:
 
 
 def read_result(client: Client, database: Database, attempt: str) -> dict[str, Any]:
-    """Return the result of this attempt to restore, which pod/recovery.py writes to the first member's volume.
+    """Return the result of this attempt to restore, which the guard's recovery.py writes to the first member's volume.
 
     The result has the key ``error`` if the attempt has failed. It is empty if the attempt has no result yet, or if the
     member cannot be asked. ``client`` must be for the cluster of the first member.

@@ -1,5 +1,5 @@
 # Private to this collection.
-"""Change the passwords of this collection's own accounts without a restart, as pod/passwords.py allows.
+"""Change the passwords of this collection's own accounts without a restart, as _guard/passwords.py allows.
 
 First all Pods get the new passwords beside the old ones. Then the servers get the new passwords, the two kinds change
 places in the Secret, and the old ones are removed.
@@ -11,6 +11,8 @@ from collections.abc import Callable, Mapping, Sequence
 from functools import partial
 from typing import Any
 
+from .._guard import commands, places
+from .._guard.places import OTHER, POOLER
 from .._kube.client import Client
 from .._kube.errors import ModuleError
 from .._kube.objects import Writes, decode_secret, object_path, write_steps
@@ -26,8 +28,6 @@ from . import logins
 from .cluster import plan_objects
 from .members import read_cluster_uids
 from .passwords import make_password, read_passwords, replace_passwords
-from .pod import commands, places
-from .pod.places import OTHER, POOLER
 from .remains import read_setups
 from .roll import MemberRoll
 from .rules.accounts import ACCOUNTS, OF_MEMBERS, OFFERED, ROLES, STEP, list_keys, make_next_passwords, offer_passwords

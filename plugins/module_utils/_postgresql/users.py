@@ -10,6 +10,7 @@ from dataclasses import dataclass, field, replace
 from functools import cache, cached_property, partial
 from typing import Any
 
+from .._guard.places import INVALID_DATABASE
 from .._kube.errors import ApiError, ModuleError
 from .._kube.objects import Writes, summarize_steps, write_steps
 from .._kube.wait import wait_until
@@ -18,7 +19,6 @@ from .._report import FatalFinding, Finding, select_blocking
 from .logins import LoginSecrets, plan_record, read_logins
 from .passwords import make_password, make_role_verifier
 from .patroni import run_sql, send
-from .pod.places import INVALID_DATABASE
 from .roll import MemberRoll
 from .rules import contents, roles, slots
 from .rules.accounts import ACCOUNTS, QUIET

@@ -6,7 +6,7 @@ from collections.abc import Callable
 from contextlib import AbstractContextManager, ExitStack
 from pathlib import Path
 
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.places import VOLUME
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._guard.places import VOLUME
 from helpers.certificates import apply_both, shorten_certificates
 from helpers.failover import get_object
 from helpers.mesh import drop_packets

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.places import PASSWORDS
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._guard.places import PASSWORDS
 from helpers.etcd_clients import exec_etcdctl
 from helpers.etcd_repairs import run
 from helpers.kubeblocks import make_cluster

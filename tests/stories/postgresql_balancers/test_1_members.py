@@ -7,7 +7,7 @@ import time
 
 import pytest
 
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.places import ETCD_CA, ETCD_CLIENT
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._guard.places import ETCD_CA, ETCD_CLIENT
 from helpers.drains import cordoned
 from helpers.etcd_repairs import run, run_in_member, succeed
 from helpers.failover import get_leader, get_object, retry_until_unmarked, retry_while_uncertain, run_with_short_window

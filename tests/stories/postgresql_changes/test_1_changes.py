@@ -8,7 +8,7 @@ from collections.abc import Callable, Iterator
 
 import pytest
 
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.places import PROGRAMS
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._guard.places import PROGRAMS
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules import objects
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.programs import read_programs
 from helpers.etcd_repairs import run, succeed

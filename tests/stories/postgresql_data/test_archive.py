@@ -13,9 +13,10 @@ from typing import Any, NamedTuple
 
 import pytest
 
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._guard import places
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._guard.backup import backup_commands
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ModuleError
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.backups import CommandError
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod import backup_commands, places
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.backups import parse_target_time
 from helpers.local_backups import Backups, check_rows_until, run_archived
 from helpers.playbooks import ROOT

@@ -15,12 +15,13 @@ from pathlib import Path
 
 import pytest
 
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._guard import places
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._guard.backup import backup_commands
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._guard.backup.archive import get_number
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ModuleError
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql import restore
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.backups import CommandError
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod import backup_commands, places
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.archive import get_number
 from helpers.containers import Pod
 from helpers.last_member import go_on_alone, read_offer
 from helpers.local_backups import Backups, check_rows_until, run_archived

@@ -11,7 +11,7 @@ from pathlib import Path
 
 import pytest
 
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.places import FILES
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._guard.places import FILES
 from helpers.false_clocks import install_clock, set_clock
 from helpers.local_backups import Backups, make_archived, make_store
 from helpers.local_faults import stopped

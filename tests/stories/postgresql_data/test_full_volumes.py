@@ -5,11 +5,7 @@ from __future__ import annotations
 from contextlib import suppress
 from pathlib import Path
 
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.places import (
-    FILES,
-    RESERVE,
-    VOLUME,
-)
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._guard.places import FILES, RESERVE, VOLUME
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.members import find_read_only
 from helpers.local_changes import repair
 from helpers.local_faults import restart, stopped

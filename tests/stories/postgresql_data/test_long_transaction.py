@@ -6,11 +6,11 @@ import re
 
 import pytest
 
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._guard.election.election import WARM
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ModuleError
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql import change
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.members import read_members
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.election import WARM
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.roll import SetupRoll
 from helpers.local_changes import complete_entries
 from helpers.local_clients import SAVEPOINTS, make_checkpoints

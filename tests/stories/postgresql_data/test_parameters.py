@@ -8,9 +8,9 @@ from typing import Any
 
 import pytest
 
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._guard.places import CA
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ModuleError
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.members import read_members
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.places import CA
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.checks import check_in_use
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.members import (
     find_member_warnings,

@@ -8,14 +8,10 @@ from typing import Any
 
 import pytest
 
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._guard.places import FILES, VOLUME, VOTE
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ModuleError
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql import alone
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.patroni import hold
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.places import (
-    FILES,
-    VOLUME,
-    VOTE,
-)
 from helpers.last_member import go_on_alone, leave_one_that_starts, read_offer
 from helpers.local_changes import repair
 from helpers.local_faults import (

@@ -7,13 +7,13 @@ import time
 
 import pytest
 
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._guard.commands import make_hold_command
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._guard.places import HOLD_LOCK
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ModuleError
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.passwords import (
     find_changed_passwords,
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.patroni import inspect_member, send
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.commands import make_hold_command
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.places import HOLD_LOCK
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.accounts import parse_roles
 from helpers.local_changes import apply_parameters, repair
 from helpers.local_faults import cut_off_primary, restart

@@ -11,15 +11,11 @@ from typing import Any
 
 import pytest
 
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._guard.places import FILES, GUARD_PORT, PORT
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ApiError
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql import leader
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.addresses import find_closed_addresses
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.leader import Switchover
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.places import (
-    FILES,
-    GUARD_PORT,
-    PORT,
-)
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.members import (
     find_dangers,
     find_member_problems,
@@ -242,6 +238,11 @@ def test_member_starts_while_its_etcd_member_hangs(database: LocalPostgreSQL) ->
 
 def test_patch_that_does_not_fit_stops_the_start(database: LocalPostgreSQL) -> None:
     member = database.clusters[0].member.containers[POSTGRESQL]
-    start = "import patroni.dcs.etcd3, patroni.ha, pod.start_patroni; del patroni.ha.Ha.check_failsafe_topology"
-    code, output = member.execute(["python3", "-c", f"{start}; pod.start_patroni.main()"], TIMEOUT, "") or (0, "")
+    start = (
+        "import patroni.dcs.etcd3, patroni.ha, guard.patroni.start_patroni; del patroni.ha.Ha.check_failsafe_topology"
+    )
+    code, output = member.execute(["python3", "-c", f"{start}; guard.patroni.start_patroni.main()"], TIMEOUT, "") or (
+        0,
+        "",
+    )
     assert code == 1 and "cannot patch this Patroni: Ha has no function check_failsafe_topology" in output

@@ -9,7 +9,7 @@ import time
 from contextlib import ExitStack
 from pathlib import Path
 
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.places import PORT
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._guard.places import PORT
 from helpers.local_clients import begin_savepoints, make_checkpoints, make_wal_statement
 from helpers.local_faults import cut_off, dropped, restart, slow_link, slow_replay, stopped, wipe_disk
 from helpers.local_postgresql import RETURN_SECONDS, LocalPostgreSQL

@@ -8,16 +8,16 @@ from functools import partial
 
 import pytest
 
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.patroni import send
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.archive import parse_forks
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.election import WARM
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.places import (
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._guard.backup.archive import parse_forks
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._guard.election.election import WARM
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._guard.places import (
     DEFAULT_FAILOVER_SECONDS,
     FAILOVER_SECONDS,
     FILES,
     GUARD_PORT,
     PORT,
 )
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.patroni import send
 from helpers.local_clients import begin_savepoints, end_savepoints, make_checkpoints, make_wal_statement, start_query
 from helpers.local_faults import (
     cut,

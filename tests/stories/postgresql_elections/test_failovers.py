@@ -13,7 +13,7 @@ from contextlib import ExitStack, contextmanager
 
 import pytest
 
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.places import PORT
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._guard.places import PORT
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.settings import ETCD_PORT
 from helpers.last_member import go_on_alone, read_offer
 from helpers.local_faults import (

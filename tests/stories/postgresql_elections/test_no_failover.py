@@ -13,11 +13,11 @@ from typing import Any
 
 import pytest
 
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.patroni import send
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.places import (
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._guard.places import (
     DEFAULT_FAILOVER_SECONDS,
     FAILOVER_SECONDS,
 )
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.patroni import send
 from helpers.local_faults import create_load_tables, cut, cut_off, far_away, frozen, no_new_connections, under_load
 from helpers.local_postgresql import LocalCluster, LocalPostgreSQL
 from helpers.waiting import wait_until

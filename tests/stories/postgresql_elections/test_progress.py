@@ -11,9 +11,9 @@ from contextlib import ExitStack
 
 import pytest
 
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._guard.places import PORT
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql import change
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.places import PORT
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.roll import SetupRoll
 from helpers.false_clocks import install_clock, set_clock
 from helpers.local_clients import (

@@ -8,10 +8,10 @@ from typing import Any
 import pytest
 import yaml
 
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._guard.places import PASSWORDS
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.client import Client
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ModuleError
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.probe_pod import PROBE_LABEL
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.places import PASSWORDS
 from helpers.etcd_repairs import MESH, run, succeed
 from helpers.killed_runs import kill_run
 from helpers.kubeblocks import make_cluster

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod import patches
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._guard.patroni import patches
 from lab.system import run
 
 

@@ -15,7 +15,7 @@ import stringprep
 import unicodedata
 from collections.abc import Collection, Iterable, Mapping, Sequence
 
-from ..pod.places import API_USER, EXPORTER, GUARDED, OTHER, OUTSIDERS, POOLER, REWINDER
+from ..._guard.places import API_USER, EXPORTER, GUARDED, OTHER, OUTSIDERS, POOLER, REWINDER
 
 ROLES = ("postgres", "replicator", REWINDER, POOLER, EXPORTER)
 OF_MEMBERS = (*GUARDED, "guard", API_USER, "etcd")

@@ -9,9 +9,9 @@ from __future__ import annotations
 from collections.abc import Collection, Mapping
 from typing import Any
 
+from ..._guard.election.election import EMPTY, PRIMARY, STANDBYS, STARTING, STOPPED
 from ..._kubeblocks.rules.agreement import make_id
 from ..._report import Finding
-from ..pod.election import EMPTY, PRIMARY, STANDBYS, STARTING, STOPPED
 from .members import Report
 from .setup import ANNOTATION
 

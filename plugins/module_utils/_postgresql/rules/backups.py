@@ -14,13 +14,13 @@ from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime
 from typing import Any
 
+from ..._guard import places
+from ..._guard.backup.archive import SEGMENT_BYTES, Source, describe_time, get_number
+from ..._guard.backup.recovery import RestoredDatabase
+from ..._guard.election.election import Position
 from ..._kube.quantities import parse_size
 from ..._kubeblocks.rules.agreement import make_id
 from ..._report import DAY, FatalFinding, Finding, describe_duration, format_size, make_line
-from ..pod import places
-from ..pod.archive import SEGMENT_BYTES, Source, describe_time, get_number
-from ..pod.election import Position
-from ..pod.recovery import RestoredDatabase
 from .members import split_output
 from .parameters import Problem
 from .roles import show
@@ -97,7 +97,7 @@ def get_folder(backup: Mapping[str, Any], key: str) -> str:
 
 
 def make_store_settings(backup: Mapping[str, Any], archive: str, secret: Mapping[str, str], key: str, ca: str) -> str:
-    """Return the JSON with which pod/store.py reaches the store and encrypts the backups.
+    """Return the JSON with which _guard/backup/store.py reaches the store and encrypts the backups.
 
     Never print the result, because it has the credentials and the encryption ``key``. ``archive`` is the folder of the
     archive in the bucket, ``secret`` is the content of the user's Secret with the credentials, and ``ca`` is the CA
@@ -254,7 +254,7 @@ def describe_archives(archives: Mapping[str, Any]) -> list[tuple[str, str, str, 
 
     The first row is the header. The columns are the name of the archive, the first and the last time, and what follows
     the span. An archive without a span gets one row with the reason. ``archives`` is from the command ``describe`` of
-    pod/backup_commands.py.
+    _guard/backup/backup_commands.py.
     """
     rows = []
     for folder, archive in archives.items():
@@ -276,7 +276,7 @@ def find_missing_wal(plan: Mapping[str, Any], segment: str) -> list[str]:
     """Return a line if the archive still lacks WAL that the members of a running origin may add to it.
 
     The origin is the database whose backups are restored. ``segment`` is the name of the last WAL file that is needed.
-    ``plan`` is what the command ``plan`` of pod/backup_commands.py returns for this archive.
+    ``plan`` is what the command ``plan`` of _guard/backup/backup_commands.py returns for this archive.
     """
     # A former primary may have archived higher numbers, with work that was never committed.
     if plan["archive"]["timeline"] < int(segment[:8], 16) or plan["archive"]["last"] < get_number(segment):
@@ -302,7 +302,7 @@ def limit_to_history(source: Source, timeline: int, forks: Sequence[Position]) -
 
 
 def describe_databases(result: Mapping[str, Any]) -> str:
-    """Return a sentence that names the restored SQL databases in a result of pod/recovery.py.
+    """Return a sentence that names the restored SQL databases in a result of _guard/backup/recovery.py.
 
     The two templates are left out. Returns an empty string if the result has no valid list of SQL databases.
     """

@@ -12,11 +12,11 @@ from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any
 
+from ..._guard.election.election import EMPTY, MEMBERS, STOPPED, WARM
+from ..._guard.election.health import MAX_LAG
+from ..._guard.places import DEFINITION_VARIABLE
 from ..._kubeblocks.rules.members import MemberSample, get_pod_phase
 from ..._kubeblocks.rules.roll import RollMember, RollView
-from ..pod.election import EMPTY, MEMBERS, STOPPED, WARM
-from ..pod.health import MAX_LAG
-from ..pod.places import DEFINITION_VARIABLE
 from .members import BAD_SOURCE, Report, find_dangers, find_member_problems, split_output
 from .parameters import LOADED, Differences, Setting, compare, get_memory, select_too_large
 from .settings import POSTGRESQL, get_parameters

@@ -13,13 +13,13 @@ from dataclasses import dataclass, field
 from itertools import product
 from typing import Any
 
+from ..._guard.election.election import MEMBERS
+from ..._guard.patroni.patches import FITS
 from ..._kube.quantities import is_quantity, is_size, parse_quantity, parse_size
 from ..._kubeblocks.rules.cluster_object import parse_database
 from ..._kubeblocks.rules.database import Database
 from ..._kubeblocks.rules.quorum import QuorumState, get_failure_domain
 from ..._report import FatalFinding, Finding, format_size, make_line
-from ..pod.election import MEMBERS
-from ..pod.patches import FITS
 from .members import Report
 from .parameters import NEEDED_BY, Problem, find_misfits, find_refused, get_memory, is_less
 from .setup import Setup
@@ -297,7 +297,7 @@ def check_etcd_version(setup: Setup, version: str) -> list[Finding]:
 
 @dataclass(frozen=True)
 class Trial:
-    """Hold what the trial in pod/trial.py has found out about an image and the parameters."""
+    """Hold what the trial in _guard/trial.py has found out about an image and the parameters."""
 
     lacks: Sequence[str] = ()  # What the image lacks, such as a program, an extension or a locale.
     patroni: str = ""  # The version of Patroni in the image.
@@ -329,7 +329,7 @@ def check_trial(image: str, trial: Trial, output_of_patches: str) -> list[Findin
 
     An image is refused if it lacks something, or has a Patroni that is unsupported or that our patches do not fit.
     Otherwise, errors in the parameters are refused, and a version of Patroni that we have not tested is a risk.
-    ``output_of_patches`` is what pod/patches.py has printed in the image.
+    ``output_of_patches`` is what _guard/patroni/patches.py has printed in the image.
     """
     lacking, version = list(trial.lacks), _parse_version(trial.patroni)
     if not lacking and not _OLDEST_PATRONI <= version < _UNKNOWN_PATRONI:

@@ -14,10 +14,10 @@ import re
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 
+from ..._guard.access import END_SESSIONS
+from ..._guard.places import INVALID_DATABASE
 from ..._kubeblocks.rules.agreement import make_id
 from ..._report import Finding, shorten_list
-from ..pod.access import END_SESSIONS
-from ..pod.places import INVALID_DATABASE
 from .parameters import STATISTICS
 from .roles import (
     ABSENT,

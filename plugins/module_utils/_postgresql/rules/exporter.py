@@ -9,11 +9,11 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
+from ..._guard.places import CA, EXPORTER, PASSWORDS, PORT
 from ..._kube.pod_template import make_template
 from ..._kubeblocks.rules.cluster_object import parse_database
 from ..._kubeblocks.rules.database import Database
 from ..._kubeblocks.rules.tls import get_ca_name
-from ..pod.places import CA, EXPORTER, PASSWORDS, PORT
 from .objects import (
     CONTAINER_SECURITY,
     PASSWORDS_MOUNT,

@@ -13,10 +13,10 @@ from dataclasses import asdict, dataclass, field
 from typing import Any
 from urllib.parse import quote
 
+from ..._guard.places import PORT
 from ..._kubeblocks.rules.agreement import make_id
 from ..._kubeblocks.rules.database import Database
 from ..._kubeblocks.rules.services import make_login_metadata
-from ..pod.places import PORT
 from .objects import make_named_secret
 from .roles import Entry, list_databases_of
 

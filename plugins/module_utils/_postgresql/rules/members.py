@@ -13,13 +13,13 @@ from dataclasses import dataclass, field, replace
 from itertools import permutations
 from typing import Any
 
+from ..._guard.election.election import EMPTY, PRIMARY, PROMOTING, STANDBYS, WARM, Position, Progress, is_winner
+from ..._guard.election.health import MAX_LAG, STALL_SECONDS
+from ..._guard.election.peers import parse_state
+from ..._guard.places import GUARD_PORT, POOL_PORT, PORT, list_siblings, make_standby_names
 from ..._kube.networks import is_host
 from ..._kubeblocks.rules.members import ListedMember, MemberSample, MemberState, MemberView, find_missing_members
 from ..._report import format_size, shorten_list
-from ..pod.election import EMPTY, PRIMARY, PROMOTING, STANDBYS, WARM, Position, Progress, is_winner
-from ..pod.health import MAX_LAG, STALL_SECONDS
-from ..pod.peers import parse_state
-from ..pod.places import GUARD_PORT, POOL_PORT, PORT, list_siblings, make_standby_names
 from .parameters import NEEDED_BY, SAFE_VALUES
 from .settings import get_slots, list_declared_slots, list_foreign_settings, make_settings_id
 

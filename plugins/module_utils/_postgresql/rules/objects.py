@@ -12,17 +12,10 @@ from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 from typing import Any
 
-from ..._kube.ownership import OWN_LABELS
-from ..._kube.pod_template import METADATA, make_template
-from ..._kube.quantities import parse_size
-from ..._kubeblocks.rules.agreement import make_id
-from ..._kubeblocks.rules.cluster_object import make_claim, make_placed_cluster
-from ..._kubeblocks.rules.database import Database
-from ..._kubeblocks.rules.services import make_ports
-from ..._kubeblocks.rules.tls import get_files_name
-from ..pod import launcher, places, pre_stop
-from ..pod.election import MEMBERS
-from ..pod.places import (
+from ..._guard import launcher, places
+from ..._guard.election import pre_stop
+from ..._guard.election.election import MEMBERS
+from ..._guard.places import (
     API_PORT,
     DEFINITION_VARIABLE,
     GUARD_PORT,
@@ -33,6 +26,14 @@ from ..pod.places import (
     TEMPORARY,
     VOLUME,
 )
+from ..._kube.ownership import OWN_LABELS
+from ..._kube.pod_template import METADATA, make_template
+from ..._kube.quantities import parse_size
+from ..._kubeblocks.rules.agreement import make_id
+from ..._kubeblocks.rules.cluster_object import make_claim, make_placed_cluster
+from ..._kubeblocks.rules.database import Database
+from ..._kubeblocks.rules.services import make_ports
+from ..._kubeblocks.rules.tls import get_files_name
 from .accounts import OF_MEMBERS, list_keys
 from .pools import choose_pool_size
 from .programs import make_command, read_programs
@@ -49,6 +50,7 @@ TOOLS_MOUNT = {"name": "tools", "mountPath": str(places.RCLONE.parent)}
 SETTINGS_MOUNT = {"name": "settings", "mountPath": str(places.SETTINGS), "readOnly": True}
 TLS_MOUNT = {"name": "tls", "mountPath": str(places.TLS), "readOnly": True}
 PASSWORDS_MOUNT = {"name": "passwords", "mountPath": str(places.PASSWORDS), "readOnly": True}
+_SLASH = "--"  # stands for a slash in a key of a ConfigMap, which cannot have one
 _PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 
 
@@ -266,15 +268,18 @@ def _format_quantities(quantities: Mapping[str, Any]) -> dict[str, Any]:
 def make_files(database: Database, purpose: str, files: Mapping[str, str]) -> dict[str, Any]:
     """Return an immutable ConfigMap with these files, whose name has ``purpose`` and a hash of the content.
 
-    Other files get another ConfigMap, so the files of a running Pod never change.
+    ``files`` maps relative paths to contents. Other files get another ConfigMap, so the files of a running Pod never
+    change.
     """
     metadata = make_metadata(database, f"{database.name}-{purpose}-{make_id(json.dumps(files))[:10]}")
-    return {"apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata, "immutable": True, "data": dict(files)}
+    data = {path.replace("/", _SLASH): text for path, text in files.items()}
+    return {"apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata, "immutable": True, "data": data}
 
 
 def make_volume(name: str, config_map: Mapping[str, Any]) -> dict[str, Any]:
-    """Return a Pod volume that provides the files of this ConfigMap as executable files."""
-    return {"name": name, "configMap": {"name": config_map["metadata"]["name"], "defaultMode": 0o555}}
+    """Return a Pod volume that provides the files of a ConfigMap from ``make_files`` as executable files."""
+    items = [{"key": key, "path": key.replace(_SLASH, "/")} for key in sorted(config_map["data"])]
+    return {"name": name, "configMap": {"name": config_map["metadata"]["name"], "defaultMode": 0o555, "items": items}}
 
 
 def _get_settings_name(database: Database) -> str:
@@ -284,7 +289,7 @@ def _get_settings_name(database: Database) -> str:
 
 def make_settings_volume(database: Database) -> dict[str, Any]:
     """Return the Pod volume for the ConfigMap with the settings that can change while the Pod runs."""
-    return make_volume("settings", {"metadata": {"name": _get_settings_name(database)}})
+    return {"name": "settings", "configMap": {"name": _get_settings_name(database), "defaultMode": 0o555}}
 
 
 def make_tls_volume(database: Database) -> dict[str, Any]:

@@ -1,5 +1,5 @@
 # Private to this collection.
-"""Provide the source files of the folder ``pod`` for the Pods, and the commands that run them there.
+"""Provide the source files of the package ``_guard`` for the Pods, and the commands that run them there.
 
 The functions are pure.
 """
@@ -9,66 +9,46 @@ from __future__ import annotations
 import inspect
 from collections.abc import Iterable
 from functools import cache
-from pathlib import Path
+from pathlib import Path, PurePosixPath
 from types import ModuleType
 
-from ..pod import (
+from ..._guard import (
     access,
-    archive,
-    backup_commands,
-    backups,
-    cancel_relays,
-    candidacy,
     commands,
-    election,
+    daemon,
     files,
-    guard,
-    health,
-    keys,
     launcher,
     locks,
-    member,
     metrics,
     passwords,
-    patches,
-    patroni_api,
-    peers,
     places,
-    pooler,
-    pre_stop,
-    recovery,
     server,
     session,
-    start_patroni,
-    start_patronictl,
-    stop_point,
-    store,
     tls,
     trial,
-    turns,
     volume,
-    wal,
     wal_files,
-    wrappers,
 )
+from ..._guard.backup import archive, backup_commands, recovery, schedule, stop_point, store, wal
+from ..._guard.election import candidacy, election, health, keys, member, peers, pre_stop, turns
+from ..._guard.patroni import patches, patroni_api, start_patroni, start_patronictl, wrappers
+from ..._guard.pooler import cancel_relays, pooler
 
 # These are imported and not read from the folder, because Ansible only ships the files that a module imports.
-_MODULES = (
-    *(candidacy, election, files, guard, keys, member, passwords, patroni_api, peers, places, server, tls),
-    *(access, health, locks, pre_stop, session, turns, wal_files),
-    *(commands, launcher, metrics, patches, start_patroni, start_patronictl, volume, wrappers),
-    *(archive, backup_commands, backups, recovery, stop_point, store, wal),
+_OF_MEMBERS = (
+    *(access, commands, daemon, files, launcher, locks, metrics, passwords, places, server, session, tls),
+    *(volume, wal_files),
+    *(archive, backup_commands, recovery, schedule, stop_point, store, wal),
+    *(candidacy, election, health, keys, member, peers, pre_stop, turns),
+    *(patches, patroni_api, start_patroni, start_patronictl, wrappers),
 )
+_OF_POOLERS = (cancel_relays, election, files, passwords, places, pooler, tls)
 # Program of PostgreSQL → the path of its wrapper, for Patroni's setting bin_name.
 WRAPPERS = {name: str(places.PROGRAMS / f"guarded-{name}") for name in wrappers.WRAPPERS}
-_COMMANDS = {
-    "patronictl": "start_patronictl",
-    **{Path(path).name: f"wrappers {name}" for name, path in WRAPPERS.items()},
-}
 
 
 def make_command(module: ModuleType, *arguments: str) -> list[str]:
-    """Return the command that runs a module of the folder ``pod`` with these arguments.
+    """Return the command that runs a module of the package ``_guard`` with these arguments.
 
     The command only works in a container that has the file of that module.
     """
@@ -85,27 +65,38 @@ def make_checks() -> list[list[str]]:
 
 @cache
 def read_programs() -> dict[str, str]:
-    """Return the programs that the container of a member needs, as the content of each file by its name.
+    """Return the programs that the container of a member needs, as the content of each file by its relative path.
 
     These are the Python modules, and short shell scripts that start ``patronictl`` and the wrappers.
     """
-    scripts = {
-        name: f'#!/bin/sh\nexec python3 -m {places.PROGRAMS.name}.{words} "$@"\n' for name, words in _COMMANDS.items()
-    }
-    return {**_read_sources(_MODULES), **scripts}
+    programs = _read_sources(_OF_MEMBERS)
+    programs["patronictl"] = _make_script(start_patronictl)
+    for name, path in WRAPPERS.items():
+        programs[Path(path).name] = _make_script(wrappers, name)
+    return programs
 
 
 @cache
 def read_pooler() -> dict[str, str]:
-    """Return the programs that the container of a pooler needs, as the content of each file by its name."""
-    return _read_sources([cancel_relays, election, files, passwords, places, pooler, tls])
+    """Return the programs that the container of a pooler needs, as the content of each file by its relative path."""
+    return _read_sources(_OF_POOLERS)
+
+
+def _make_script(module: ModuleType, *arguments: str) -> str:
+    """Return a shell script that runs a module with these arguments, followed by its own."""
+    return f'#!/bin/sh\nexec {" ".join(make_command(module, *arguments))} "$@"\n'
 
 
 def _read_sources(modules: Iterable[ModuleType]) -> dict[str, str]:
-    """Return the source code of these modules by file name, with an empty ``__init__.py``."""
-    return {"__init__.py": "", **{f"{_get_name(module)}.py": inspect.getsource(module) for module in modules}}
+    """Return the source code of these modules by relative path, with an empty ``__init__.py`` in each folder."""
+    sources = {}
+    for module in modules:
+        path = PurePosixPath(*_get_name(module).split("."))
+        sources[str(path.with_name("__init__.py"))] = ""
+        sources[f"{path}.py"] = inspect.getsource(module)
+    return sources
 
 
 def _get_name(module: ModuleType) -> str:
-    """Return the name of a module without its package."""
-    return module.__name__.rpartition(".")[2]
+    """Return the name of a module within the package ``_guard``, such as ``backup.wal``."""
+    return module.__name__.rpartition("._guard.")[2]

@@ -11,6 +11,9 @@ import shlex
 from collections.abc import Mapping, Sequence
 from typing import Any
 
+from ..._guard.election.election import MEMBERS
+from ..._guard.places import PEERS_VARIABLE, POOL_PORT, POOLER, PORT, PROGRAMS, VERIFIED
+from ..._guard.pooler import pooler
 from ..._kube.exposure import LOAD_BALANCER, NODE_PORT
 from ..._kube.networks import format_host_port
 from ..._kube.ownership import OWN_LABELS
@@ -20,9 +23,6 @@ from ..._kubeblocks.rules.database import Database
 from ..._kubeblocks.rules.engine import RenderSettings
 from ..._kubeblocks.rules.services import DATABASE_LABEL, MEMBER_LABEL, Exposure, expose_service, make_ports
 from ..._kubeblocks.rules.tls import TRUSTED
-from ..pod import pooler
-from ..pod.election import MEMBERS
-from ..pod.places import PEERS_VARIABLE, POOL_PORT, POOLER, PORT, PROGRAMS, VERIFIED
 from .objects import (
     CONTAINER_SECURITY,
     LABEL,

@@ -8,8 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-from ..._kubeblocks.rules.database import Database
-from ..pod.places import (
+from ..._guard.places import (
     CA,
     CERTIFICATE,
     CHECK_SECONDS,
@@ -25,6 +24,7 @@ from ..pod.places import (
     TEMPORARY,
     WRITE,
 )
+from ..._kubeblocks.rules.database import Database
 from .pools import FOR_LOGINS
 
 READ_PORT, METRICS_PORT = 5433, 8404

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from ..pod.election import EMPTY, STANDBY, STARTING, STOPPED, WARM
+from ..._guard.election.election import EMPTY, STANDBY, STARTING, STOPPED, WARM
 from .changes import Member, Members
 
 NEW_POD, NEW_COPY, NEW_VOLUME = "a new Pod", "a new copy of the data", "a new volume"

@@ -14,9 +14,9 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
+from ..._guard.access import END_SESSIONS
 from ..._kubeblocks.rules.agreement import make_id
 from ..._report import Finding
-from ..pod.access import END_SESSIONS
 from .accounts import ACCOUNTS, ROLES, fits_verifier
 from .parameters import Problem
 
@@ -149,7 +149,8 @@ def _make_transaction(row: str, statements: Sequence[str]) -> list[str]:
     """Return a transaction that first locks a row of a system catalog, and then runs these statements.
 
     ALTER and REVOKE fail if another transaction commits a change of their row while they wait. A team that did that
-    again and again would keep a password or a right. The lock waits instead, and pod/commands.py ends what blocks it.
+    again and again would keep a password or a right. The lock waits instead, and _guard/commands.py ends what blocks
+    it.
     """
     lock = f"SELECT FROM {row} FOR UPDATE"
     patience = "SET LOCAL deadlock_timeout = '10s'"  # in a deadlock with a GRANT, the session that checks first fails

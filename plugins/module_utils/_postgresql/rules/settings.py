@@ -11,11 +11,9 @@ import shlex
 from collections.abc import Mapping
 from typing import Any
 
-from ..._kubeblocks.rules.agreement import make_id
-from ..._report import DAY
-from ..pod import recovery, wal
-from ..pod.commands import make_hold_command
-from ..pod.places import (
+from ..._guard.backup import recovery, wal
+from ..._guard.commands import make_hold_command
+from ..._guard.places import (
     API_PORT,
     CA,
     CERTIFICATE,
@@ -32,6 +30,8 @@ from ..pod.places import (
     TEMPORARY,
     make_standby_names,
 )
+from ..._kubeblocks.rules.agreement import make_id
+from ..._report import DAY
 from .programs import WRAPPERS, make_command
 
 POSTGRESQL = "postgresql"  # name of the engine
@@ -177,7 +177,7 @@ def make_settings_id(settings: Mapping[str, Any]) -> str:
 def make_bootstrap(settings: Mapping[str, Any], *, is_restored: bool) -> dict[str, Any]:
     """Return the section ``bootstrap`` of Patroni's file, which only counts when the database is created.
 
-    With ``is_restored``, Patroni runs pod/recovery.py instead of ``initdb``.
+    With ``is_restored``, Patroni runs _guard/backup/recovery.py instead of ``initdb``.
     """
     if is_restored:
         method = {"command": shlex.join(make_command(recovery)), "no_params": True}

@@ -11,11 +11,11 @@ from collections.abc import Mapping, Sequence
 from dataclasses import asdict, dataclass, field
 from typing import Any
 
+from ..._guard.places import KEEP_DAYS, KEEP_PLACE
 from ..._kube.errors import ModuleError
 from ..._kube.quantities import parse_size
 from ..._kubeblocks.rules.agreement import make_id
 from ..._kubeblocks.rules.pod_settings import POD_OPTIONS, PodSettings, make_pod_settings
-from ..pod.places import KEEP_DAYS, KEEP_PLACE
 from .parameters import get_memory, make_parameters
 from .settings import ARCHIVING, make_settings
 

@@ -9,10 +9,10 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
+from ..._guard import places, tls
 from ..._kubeblocks.rules.cluster_object import parse_database
 from ..._kubeblocks.rules.database import Database
 from ..._kubeblocks.rules.tls import CERTIFICATE, CLIENT, KEY, TRUSTED, Copy, Reader, get_files_name, list_service_names
-from ..pod import places, tls
 from .objects import LABEL, get_etcd_secret_name
 from .programs import make_command
 from .settings import POSTGRESQL

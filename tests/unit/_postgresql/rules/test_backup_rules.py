@@ -8,11 +8,8 @@ from typing import Any
 
 import pytest
 
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.archive import (
-    SEGMENT_BYTES,
-    Source,
-)
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.election import Position
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._guard.backup.archive import SEGMENT_BYTES, Source
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._guard.election.election import Position
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.backups import (
     CREDENTIALS,
     Archiving,

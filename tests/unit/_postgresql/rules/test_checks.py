@@ -10,6 +10,8 @@ from typing import Any
 
 import pytest
 
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._guard.patroni import patches
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._guard.patroni.patches import FITS
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.database import (
     UNIQUE,
     UNIQUE_KEY,
@@ -19,8 +21,6 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblock
     Member,
     calculate_quorum,
 )
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod import patches
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.patches import FITS
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.checks import (
     Trial,
     check_change,
@@ -39,6 +39,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresq
     choose_pool_size,
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.programs import (
+    make_checks,
     read_pooler,
     read_programs,
 )
@@ -301,3 +302,12 @@ def test_size_of_the_pools() -> None:
     assert [choose_pool_size(0, users, parameters) for users in (0, 2, 4, 10)] == [10, 10, 5, 2]
     assert check_pools("pg/db", 13, 2, parameters) == []
     assert [each.id for each in check_pools("pg/db", 14, 2, parameters)] == ["postgresql.pools=pg/db:168"]
+
+
+def test_pods_get_all_programs_as_they_are_written() -> None:
+    folder = Path(patches.__file__).parents[1]
+    written = {str(path.relative_to(folder)): path.read_text() for path in folder.rglob("*.py")}
+    delivered = {path: text for path, text in (read_programs() | read_pooler()).items() if path.endswith(".py")}
+    assert delivered | {"trial.py": make_checks()[0][-1]} == written
+    for text in written.values():
+        ast.parse(text, feature_version=(3, 10))  # the image Spilo has Python 3.10

@@ -6,8 +6,8 @@ from typing import Any
 
 import pytest
 
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._guard.trial import is_old_pgbouncer
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.database import Database
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.trial import is_old_pgbouncer
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules import accounts, roles, slots
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.logins import (
     choose_database,

@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.health import MAX_LAG
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._guard.election.health import MAX_LAG
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.alone import (
     find_lone_member,
     list_offers,

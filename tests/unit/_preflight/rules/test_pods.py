@@ -6,9 +6,9 @@ from typing import Any
 
 import pytest
 
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._guard.places import GUARD_PORT
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.network_policies import is_selected
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.engine import PostgreSQL
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.pod.places import GUARD_PORT
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._preflight.rules.pods import (
     OPERATOR,
     PROXIES,
