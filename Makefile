@@ -3,6 +3,7 @@
 #: make ci      run the other tests of each change, on real clusters; NAME=life runs one stage
 #: make longer  run the stories, which takes hours; NAME=mesh runs one, and MINUTES=60 the oldest ones
 #: make bench   list the benchmarks; NAME=postgresql runs one, which needs an idle machine
+#: make generate  write the files that are made from the code, after a change to a setting, a finding or the guard
 #: make docs    build the documentation as a site in build/site
 #: make release build the archive and the site, and check them; REPOSITORY=URL names the public repository
 #: make clean   delete the virtual environment and the caches of this checkout
@@ -36,7 +37,7 @@ unexport PYTHONDONTWRITEBYTECODE
 
 .DEFAULT_GOAL := help
 
-.PHONY: help setup demo recording docs release test ci longer soak bench versions fault-matrix chaos random-faults down cold clean
+.PHONY: help setup demo recording generate docs release test ci longer soak bench versions fault-matrix chaos random-faults down cold clean
 
 help:
 	@sed -n 's/^#: //p' Makefile
@@ -56,9 +57,11 @@ demo:
 recording: setup
 	@$(RUN) -m demo.recording
 
+generate: setup
+	@$(RUN) -m publish.generate
+
 docs: setup
-	@$(RUN) -m publish.variables
-	$(RUN) -m publish.website
+	@$(RUN) -m publish.website
 
 release: setup
 	@$(RUN) -m publish.release "$$REPOSITORY"

@@ -142,7 +142,7 @@ def measure_restore(inventory: Path, _number: int) -> Figures:
     addresses = ",".join(targets[name] for name in (SURVIVOR, SECOND_SURVIVOR))
     with Writer(addresses, "bench/", lab=testbed.LAB) as writer:
         testbed.fail(*((context, "partition", "") for context in LOST))
-        run("failover", inventory, failover_window=SHORT, failover_names=list(LOST), failover_accept=RISKS)
+        run("failover", inventory, failover_window=SHORT, failover_names=list(LOST), kubeblocks_accept_once=RISKS)
         before, lost = len(writer.acknowledged), list(LOST.values())
         seconds = run_until(lambda: len(writer.acknowledged) > before, "restore", inventory, restore_give_up=lost)
     figures = Figures(seconds, writer.get_longest_gap(), len(writer.find_lost(addresses)))

@@ -1,7 +1,4 @@
-"""Write the reference page with all variables, from the argument specs of the roles.
-
-Run: make docs
-"""
+"""Format the reference page with all variables, from the argument specs of the roles."""
 
 from __future__ import annotations
 
@@ -14,11 +11,10 @@ import yaml
 
 from publish.files import ROOT
 
-PAGE = ROOT / "docs" / "reference" / "variables.md"
 _FIRST_ROLES = ("postgresql", "common", "etcd")
 _INTRODUCTION = """# Variables
 
-<!-- Made by make docs from roles/*/meta/argument_specs.yml. Change those. -->
+<!-- Made by make generate from roles/*/meta/argument_specs.yml. Change those. -->
 
 Put them into `inventory/group_vars/all`. Those of a role begin with its name. [Some are shared](#common).
 `ansible-doc -t role kubeblocks.multicluster.postgresql` shows the same for one role.
@@ -70,7 +66,3 @@ def format_page() -> str:
     """Return the whole Markdown page of variables: the introduction, and then a section for each role."""
     others = sorted({path.name for path in (ROOT / "roles").iterdir()} - {*_FIRST_ROLES})
     return "\n".join([_INTRODUCTION, *map(format_role, [*_FIRST_ROLES, *others])])
-
-
-if __name__ == "__main__":
-    PAGE.write_text(format_page())

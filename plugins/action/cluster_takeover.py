@@ -11,4 +11,3 @@ class ActionModule(InProcess):
 
     ARGUMENT_SPEC = ARGUMENT_SPEC
     RUN = run
-    IS_PART_OF_SITE = True

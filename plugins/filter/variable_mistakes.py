@@ -10,16 +10,22 @@ from pathlib import Path
 from typing import Any
 
 import yaml
-from ansible.module_utils.common.validation import check_type_list
 from ansible.parsing.dataloader import DataLoader
 from ansible.utils.display import Display
 from ansible.utils.vars import load_extra_vars
 
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._findings.finding import Severity
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.variables import (
+    check_accepted,
     check_name,
     find_unreadable,
 )
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._report import FAIL
+from ansible_collections.kubeblocks.multicluster.plugins.plugin_utils._accepted import (
+    LASTING,
+    ONCE,
+    is_once_in_inventory,
+    parse_ids,
+)
 
 _ROLES = Path(__file__).parents[2] / "roles"
 
@@ -52,7 +58,7 @@ def variable_mistakes(hostvars: Mapping[str, Any], hosts: Sequence[str], *, stri
     The names are compared with the variables of this collection's roles. A suspicious name from the command line is a
     mistake, and one in the inventory only causes a warning. With ``strict``, a name in the inventory that is near a
     known one is a mistake too, and the values in the inventory are checked as well as those of the command line. A name
-    is left alone if ``kubeblocks_accept`` has ``inventory.variable=NAME``.
+    is left alone if ``kubeblocks_accept`` has ``inventory.variable=NAME``. Accepted ids are checked too.
     """
     known, given = read_options(), load_extra_vars(DataLoader())
     names: set[str] = set()
@@ -61,7 +67,10 @@ def variable_mistakes(hostvars: Mapping[str, Any], hosts: Sequence[str], *, stri
     for variables in (hostvars[host] for host in hosts):
         names.update(variables)
         with suppress(TypeError):
-            accepted += check_type_list(_evaluate(variables, "kubeblocks_accept") or [])
+            lasting = parse_ids(_evaluate(variables, LASTING))
+            once = parse_ids(_evaluate(variables, ONCE))
+            accepted += lasting + once
+            mistakes += check_accepted(lasting, once, is_once_in_inventory=is_once_in_inventory(variables))
         for name in variables:
             if name in known and (strict or name in given):
                 mistakes += find_unreadable(name, _evaluate(variables, name), known)
@@ -69,7 +78,7 @@ def variable_mistakes(hostvars: Mapping[str, Any], hosts: Sequence[str], *, stri
         finding = check_name(name, known, is_given=name in given, is_strict=strict)
         if finding is None or finding.id in accepted:
             continue
-        if finding.severity == FAIL:
+        if finding.severity == Severity.FAIL:
             mistakes.append(str(finding))
         else:
             Display().warning(str(finding))

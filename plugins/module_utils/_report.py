@@ -1,12 +1,11 @@
 # Private to this collection.
-"""Format findings, tables and values for people to read, and hide the secrets in them."""
+"""Format tables and values for people to read, and hide the secrets in them."""
 
 from __future__ import annotations
 
 import re
 from collections.abc import Iterable, Iterator, Sequence
-from dataclasses import asdict, dataclass
-from typing import Any, ClassVar
+from typing import Any
 
 # Bearer tokens, keys and passwords in URLs never belong in a result, wherever they come from.
 _SECRET_PATTERN = re.compile(
@@ -18,48 +17,7 @@ MIN_SECRET = 6  # characters; shorter values are words such as "true"
 SECRETS: set[str] = set()  # see remember_secrets
 _MIN_TOKEN = 16  # characters; a shorter secret could also be a part of a name or a path
 _MAX_CELL, _MAX_LINE = 60, 300  # characters
-FAIL, WARN, INFO = "fail", "warn", "info"
 DAY = 86400  # seconds
-
-
-@dataclass(frozen=True)
-class Finding:
-    """Describe something that was observed in a context, its impact, and how to fix it.
-
-    Users accept a finding by its ``id``. The ``severity`` is ``fail``, ``warn`` or ``info``.
-    """
-
-    id: str
-    context: str
-    message: str
-    impact: str
-    remediation: str
-    severity: str = FAIL
-    acceptable: ClassVar[bool] = True
-
-    def as_dict(self) -> dict[str, Any]:
-        """Return the fields of this finding and ``acceptable`` as a dictionary, for the result of a module."""
-        return {**asdict(self), "acceptable": self.acceptable}
-
-    def __str__(self) -> str:
-        impact = self.impact[0].upper() + self.impact[1:]
-        message = self.message if self.message.endswith("?") else f"{self.message}."
-        return f"{self.context}: {message} {impact}. {self.remediation}. [{self.id}]"
-
-
-class FatalFinding(Finding):
-    """Describe a finding that nobody may accept.
-
-    The run would write to the wrong cluster or to none, or write something unreadable.
-    """
-
-    acceptable = False
-
-
-def select_blocking(findings: Iterable[Finding], accept: Iterable[str]) -> list[Finding]:
-    """Return the findings that stop a run: each ``fail`` whose ID is not in ``accept``, or that nobody may accept."""
-    accepted = set(accept)  # `accept` could be a string, which would match substrings
-    return [each for each in findings if each.severity == FAIL and not (each.acceptable and each.id in accepted)]
 
 
 def shorten_list(names: Sequence[str], shown: int = 3) -> str:

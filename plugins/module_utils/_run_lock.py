@@ -267,8 +267,7 @@ def require_free_lease(
     raise ModuleError(
         f"{client.context}: cannot acquire Lease {namespace}/{LEASE}: run {holder} holds it. Wait until that run has "
         f"ended. If it was killed, the Lease expires within {get_lease_minutes(lease)} minutes. If you are sure that "
-        f"it has ended, add {make_risk(holder)} to kubeblocks_accept (site) or to the variable of the playbook, such "
-        f"as failover_accept or repair_accept. [{make_risk(holder)}]"
+        f"it has ended, add {make_risk(holder)} to kubeblocks_accept_once. [{make_risk(holder)}]"
     )
 
 

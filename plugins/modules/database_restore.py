@@ -117,13 +117,14 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._engines i
     read_database,
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._execute import run_module
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._findings.finding import Finding
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.client import Client
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ModuleError
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.lines import RESTORE
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.clusters import cluster_path
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.members import DATABASE_OPTIONS
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import AUTH_OPTIONS, Module
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._report import Finding, format_size, format_table
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._report import format_size, format_table
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._run_lock import LEASE_OPTIONS
 
 _IN_USE = "restore.in_use"
@@ -185,7 +186,7 @@ def _require_unused_origin(module: Module, control: Client, target: str) -> None
             origin,
             f"{', '.join(users)} elects its leader in this etcd",
             f"it stays there, and does not move to {target}",
-            f"If you only need a copy, and keep {origin}, add this to restore_accept",
+            f"If you only need a copy, and keep {origin}, add this to kubeblocks_accept_once",
         )
         raise ModuleError(f"{target}: not restored, and nothing was changed.\n  {finding}")
 

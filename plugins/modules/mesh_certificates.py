@@ -331,7 +331,7 @@ def _choose_ca(params: Mapping[str, Any], answers: Mapping[str, SecretData]) -> 
         raise ModuleError(
             f"{params['context']}: cannot choose the CA of the mesh: Secret {params['namespace']}/{CA_SECRET} only "
             f"exists in {', '.join(cas)}, so somebody could have created it there. If all clusters may trust it, add "
-            f"{_RISK}={versions[0].id} to kubeblocks_accept:\n{versions[0].content}"
+            f"{_RISK}={versions[0].id} to kubeblocks_accept_once:\n{versions[0].content}"
         )
     chosen = next((ca for ca in cas.values() if "ca.key" in ca), next(iter(cas.values()), {}))
     return {name: content for name, content in chosen.items() if name in ("ca.crt", "ca.key")}

@@ -158,10 +158,10 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._cluster_m
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._contexts import CONTEXTS_OPTION, Contexts
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._execute import run_module
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._findings.finding import select_blocking
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ModuleError
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.marks import read_unavailable_contexts
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._report import select_blocking
 
 ARGUMENT_SPEC: dict[str, Any] = {
     "contexts": CONTEXTS_OPTION,
@@ -191,7 +191,7 @@ def run(module: Module) -> dict[str, Any]:
     clusters, marked, disconnected = _query_clusters(params, contexts)
     # Findings of marked contexts do not prevent the other clusters from being connected.
     findings = [
-        entry for entry in check_mesh(contexts, clusters, params["certificates"]) if entry.context not in marked
+        entry for entry in check_mesh(contexts, clusters, params["certificates"]) if entry.subject not in marked
     ]
     blocking_findings = select_blocking(findings, params["accept"])
     result: dict[str, Any] = {

@@ -184,6 +184,11 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._cluster_m
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._contexts import CONTEXTS_OPTION, Contexts
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._engines import ENGINES
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._execute import run_module
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._findings.finding import (
+    Finding,
+    Severity,
+    select_blocking,
+)
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ApiError, ModuleError
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.exposure import (
     CLOUDS,
@@ -218,7 +223,6 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._preflight
     format_findings,
     list_skipped_vantages,
 )
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._report import FAIL, Finding, select_blocking
 
 ARGUMENT_SPEC: dict[str, Any] = {
     **POD_OPTIONS,
@@ -315,7 +319,10 @@ def run(module: Module) -> dict[str, Any]:
         "preflight_report": {
             "verdict": "fail" if blocking_findings else "pass",
             "findings": [
-                {**finding.as_dict(), "accepted": finding.severity == FAIL and finding not in blocking_findings}
+                {
+                    **finding.as_dict(),
+                    "accepted": finding.severity == Severity.FAIL and finding not in blocking_findings,
+                }
                 for finding in findings
             ],
             "contexts": {name: _select_public_facts(context_facts) for name, context_facts in facts.items()},

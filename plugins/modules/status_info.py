@@ -99,6 +99,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._engines i
     read_links,
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._execute import run_module
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._findings.finding import Finding, Severity
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._health.rules import overview
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._health.rules.status import (
     DatabaseStatus,
@@ -161,12 +162,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblock
     read_seconds_since_renewal,
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._report import (
-    INFO,
-    SECRETS,
-    Finding,
-    hide_secrets,
-)
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._report import SECRETS, hide_secrets
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._run import get_user
 
 ARGUMENT_SPEC: dict[str, Any] = {
@@ -264,7 +260,7 @@ def _describe(
         "databases": databases,
     }
     of_backups = overview.join_lines([f"{name}: {line}" for name, line in backups.items()], statuses)
-    problems = [str(finding) for finding in findings if finding.severity != INFO] + problems
+    problems = [str(finding) for finding in findings if finding.severity != Severity.INFO] + problems
     report = {"contexts": states, "summary": summary, "problems": problems, "notes": notes, "failures": failures}
     table = [*summary, *overview.format_status(clusters, databases), *of_backups, *warnings, *hints]
     return {"status_report": report, "overview": hide_secrets(shown, SECRETS), "table": table}

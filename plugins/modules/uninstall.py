@@ -133,7 +133,7 @@ def run(module: Module) -> dict[str, Any]:
             "Without Cilium, no Pod of these clusters has a network, until you install another network plugin."
         )
         if NO_NETWORK not in params["accept"] and not module.check_mode:
-            refuse([f"to remove Cilium all the same, add -e uninstall_accept={NO_NETWORK}"])
+            refuse([f"to remove Cilium all the same, add -e kubeblocks_accept_once={NO_NETWORK}"])
     journal = read_journal(path)
     plan, journal = find_clusters(module, journal)
     plan = add_unused_databases(module, plan) if params["only_data_planes"] else add_databases(module, plan, journal)

@@ -11,13 +11,21 @@ from contextlib import suppress
 from typing import Any, ClassVar
 
 from ansible import constants
+from ansible.errors import AnsibleActionFail
 from ansible.plugins.action import ActionBase
 from ansible.template import trust_as_template
 from ansible.utils.display import Display
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._execute import OUTPUT, RunFunction, execute
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.variables import check_accepted
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._run import get_run_id
+from ansible_collections.kubeblocks.multicluster.plugins.plugin_utils._accepted import (
+    LASTING,
+    ONCE,
+    is_once_in_inventory,
+    parse_ids,
+)
 
 _IN_PROCESS = "kubeblocks_in_process"
 _GROUP_OF_SITE = "kubeblocks_available"  # site puts its hosts into it, after preflight
@@ -50,9 +58,6 @@ class InProcess(ActionBase):  # type: ignore[misc]
 
     ARGUMENT_SPEC: ClassVar[dict[str, Any]]
     RUN: ClassVar[RunFunction]
-    # Only the modules of site get the variable kubeblocks_accept as their option accept, because what a person accepts
-    # in an emergency counts for that run alone.
-    IS_PART_OF_SITE: ClassVar[bool] = False
 
     _requires_connection = False
     _supports_check_mode = True
@@ -86,8 +91,7 @@ class InProcess(ActionBase):  # type: ignore[misc]
     def _read_inventory(self, task_vars: dict[str, Any]) -> dict[str, Any]:
         """Return the module's options that the task does not set, and for which the inventory has a value."""
         missing = self.ARGUMENT_SPEC.keys() - self._task.args.keys()
-        variables = _SHARED_OPTIONS | ({"accept": "kubeblocks_accept"} if self.IS_PART_OF_SITE else {})
-        values = {option: task_vars.get(name) for option, name in variables.items()}
+        values = {option: task_vars.get(name) for option, name in _SHARED_OPTIONS.items()}
         # Context and kubeconfig come from the inventory together or not at all. In the kubeconfig of this host, a
         # context that the task names could lead to another cluster.
         if "context" in missing and {"control_plane", "data_plane"} & {*task_vars["group_names"]}:
@@ -96,12 +100,26 @@ class InProcess(ActionBase):  # type: ignore[misc]
             )
             values["kubeconfig"] = task_vars.get("kubeblocks_kubeconfig")
         options = {option: self._templar.template(values[option]) for option in missing & values.keys()}
+        if "accept" in missing:
+            options["accept"] = self._read_accepted(task_vars)
         if "contexts" in missing:
             contexts = self._templar.evaluate_expression(_CONTEXTS)
             # A task may also work on a cluster that the inventory does not have.
             if self._task.args.get("context") in (None, *(each["context"] for each in contexts)):
                 options["contexts"] = contexts
         return {option: value for option, value in options.items() if value}
+
+    def _read_accepted(self, task_vars: dict[str, Any]) -> list[str]:
+        """Return the ids of the findings that are accepted for this run, or raise AnsibleActionFail for a mistake.
+
+        The playbooks of this collection have checked the same before, but a role can also run without them.
+        """
+        lasting = parse_ids(self._templar.template(task_vars.get(LASTING)))
+        once = parse_ids(self._templar.template(task_vars.get(ONCE)))
+        is_misplaced = bool(once) and is_once_in_inventory(task_vars["hostvars"][task_vars["inventory_hostname"]])
+        if mistakes := check_accepted(lasting, once, is_once_in_inventory=is_misplaced):
+            raise AnsibleActionFail("\n".join(mistakes))
+        return lasting + once
 
     def _belongs_here(self, task_vars: dict[str, Any]) -> bool:
         """Return whether the module can run in this process: locally, as the same user, and not as an async task.

@@ -177,7 +177,7 @@ _ACTIONS: dict[str, Callable[[Testbed, State, str], None]] = {
 
 
 def _run_playbook(testbed: Testbed, state: State, step: Step) -> None:
-    variables = {**testbed.variables, "failover_accept": plan.get_accepted_risks(state, step)}
+    variables = {**testbed.variables, "kubeblocks_accept_once": plan.get_accepted_risks(state, step)}
     if step.action == plan.MAINTENANCE:
         variables |= {"failover_names": [step.context], "failover_purpose": "maintenance"}
     if step.action == plan.FAILBACK:

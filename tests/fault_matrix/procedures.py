@@ -50,7 +50,7 @@ class FaultRun:
         The row gets the ``verdicts`` of the first run that has any, the reasons of ``unknown`` verdicts, and the
         ``seconds`` of the latest run that reports them.
         """
-        defaults = {"failover_window": self.window, "failover_accept": _ACCEPT.get(self.kind.name, [])}
+        defaults = {"failover_window": self.window, "kubeblocks_accept_once": _ACCEPT.get(self.kind.name, [])}
         outcome = testbed.run_playbook("failover", self.inventory, **defaults | variables)
         verdicts = outcome.result.get("verdicts", {})
         if verdicts and "verdicts" not in self.row:

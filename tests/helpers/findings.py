@@ -6,7 +6,7 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 
 import pytest
 
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._report import Finding
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._findings.finding import Finding, Severity
 
 # Nobody may accept these findings: the run would write to the wrong cluster or to none, or write something unreadable.
 NEVER_ACCEPTED = frozenset(
@@ -30,14 +30,14 @@ NEVER_ACCEPTED = frozenset(
     }
 )
 
-Summary = list[tuple[str, str, str]]  # id, context, severity
+Summary = list[tuple[str, str, Severity]]  # id, subject, severity
 # Name → a check with its facts, and the expected findings.
 Cases = Mapping[str, tuple[Callable[[], Sequence[Finding]], Summary]]
 
 
 def summarize(findings: Iterable[Finding]) -> Summary:
     """Return the id, the context and the severity of each finding, without its texts."""
-    return [(finding.id, finding.context, finding.severity) for finding in findings]
+    return [(finding.id, finding.subject, finding.severity) for finding in findings]
 
 
 def make_finding_test(cases: Cases) -> Callable[[str], None]:
@@ -61,7 +61,7 @@ def make_message_test(cases: Cases, texts: Mapping[str, str]) -> Callable[[str],
     def test_message(name: str) -> None:
         (finding,) = cases[name][0]()
         assert texts[name] in str(finding)
-        assert str(finding).startswith(f"{finding.context}: ")
+        assert str(finding).startswith(f"{finding.subject}: ")
         assert str(finding).endswith(f". [{finding.id}]")
         assert ".." not in str(finding)
 

@@ -8,6 +8,7 @@ from typing import Any
 
 from ansible.module_utils.common.arg_spec import ArgumentSpecValidator
 
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._findings.finding import Finding
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.volumes import get_owner_path
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.repair import Repair
@@ -18,7 +19,6 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresq
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.setup import Setup
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.trial import try_in_container
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.users import Users
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._report import Finding
 from ansible_collections.kubeblocks.multicluster.plugins.modules.postgresql_cluster import ARGUMENT_SPEC
 from helpers.local_postgresql import LocalCluster, LocalPostgreSQL
 from helpers.waiting import TIMEOUT

@@ -37,7 +37,6 @@ from lab.build.oci import build_image
 from lab.build.postgresql import OLDER_IMAGE, OLDER_SERVER
 from lab.cluster import machine
 from lab.faults import Fault, fail
-from lab.inventory import ACCEPTED
 from lab.settings import Lab
 
 
@@ -119,7 +118,7 @@ def kill_site(lab: Lab, *patterns: str, accept: Collection[str] = (), tag: str =
 
     Raises AssertionError if site ends before that.
     """
-    command = make_command(lab, SITE, "--tags", tag, "-e", f'{{"kubeblocks_accept": {[*accept]}}}')
+    command = make_command(lab, SITE, "--tags", tag, "-e", f"kubeblocks_accept_once={','.join(accept)}")
     remaining, lines = list(patterns), []
     environment = make_environment(PYTHONUNBUFFERED="1")
     with subprocess.Popen(command, cwd=ROOT, env=environment, stdout=subprocess.PIPE, text=True) as site:
@@ -167,7 +166,7 @@ def replace_control_plane(lab: Lab, accept: Collection[str] = (), prepare: Calla
     lost = get_control_plane_uid(lab)
     fail(lab, Fault("control", "rebuild"), print)
     prepare()
-    succeed(lab, "replace_control_plane", control_plane_lost=lost, kubeblocks_accept=[*ACCEPTED, *accept])
+    succeed(lab, "replace_control_plane", control_plane_lost=lost, kubeblocks_accept_once=accept)
 
 
 def read_uids(lab: Lab, kind: str = "pods") -> dict[str, str]:

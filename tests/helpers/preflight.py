@@ -52,7 +52,7 @@ def get_findings(options: dict[str, Any]) -> list[dict[str, Any]]:
 def summarize_findings(findings: list[dict[str, Any]]) -> set[tuple[str, str, str]]:
     """Return the id, the context and the severity of those findings that a healthy lab does not have."""
     return {
-        (finding["id"], finding["context"], finding["severity"])
+        (finding["id"], finding["subject"], finding["severity"])
         for finding in findings
         if (finding["id"], finding["severity"]) not in COMMON_FINDINGS
     }

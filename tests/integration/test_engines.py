@@ -13,6 +13,7 @@ from typing import Any
 import pytest
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._engines import ENGINES, list_databases
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._findings.finding import Finding
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._health.observe import HealthReport
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.client import Client
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ModuleError
@@ -40,7 +41,6 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblock
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.quorum import (
     Member,
 )
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._report import Finding
 from helpers.kubeblocks import install_crds, make_client, make_cluster, make_manifest, make_namespace, make_object
 from helpers.objects import create_objects
 from helpers.playbooks import call_module, make_contexts

@@ -96,7 +96,7 @@ def test_etcd_is_in_use(uninstall: Uninstall) -> None:
 
 def test_only_the_copy_of_a_tenant_can_be_passed_over(uninstall: Uninstall) -> None:
     risk = "uninstall.foreign_database"
-    assert f"uninstall_accept={risk}" in uninstall(f"{OWN}/of-shop")["msg"]
+    assert f"kubeblocks_accept_once={risk}" in uninstall(f"{OWN}/of-shop")["msg"]
     assert not uninstall(f"{OWN}/of-shop", accept=[risk]).get("failed")
     assert f"is in use by {OWN}/orders" in uninstall(f"{OWN}/of-orders", accept=[risk])["msg"]
 
@@ -147,7 +147,7 @@ def test_operator_that_site_has_not_installed_stays(lab: Lab, uninstall: Uninsta
     remove = partial(uninstall, level="namespaces", operator_namespace=namespace)
     assert risk not in remove()["msg"]
     with create_objects(lab, "control", make_namespace(namespace), release):
-        assert f"uninstall_accept={risk}" in remove()["msg"]
+        assert f"kubeblocks_accept_once={risk}" in remove()["msg"]
         assert risk not in remove(accept=[risk])["msg"]
 
 

@@ -7,6 +7,7 @@ from types import SimpleNamespace
 from typing import Any
 
 import pytest
+from ansible.errors import AnsibleActionFail
 from ansible.template import Templar, trust_as_template
 
 VARIABLES = {
@@ -14,7 +15,7 @@ VARIABLES = {
     "group_names": ["control_plane"],
     "kubeblocks_kubeconfig": trust_as_template("/{{ inventory_hostname }}"),
     "kubeblocks_namespace": "operator",
-    "kubeblocks_accept": ["lease.held=1"],
+    "hostvars": {"east": {}},
     "kubeblocks_database": "db/one",
     "kubeblocks_request_timeout": 0,
 }
@@ -36,13 +37,35 @@ def read_inventory(name: str, options: dict[str, Any], **changed: Any) -> Any:
 @pytest.mark.parametrize(
     "name", ["context_mark", "mesh_peers", "database_repair", "database_restore", "database_leader"]
 )
-def test_emergencies_get_neither_accepted_risks_nor_a_database(name: str) -> None:
+def test_emergencies_get_no_database(name: str) -> None:
     assert read_inventory(name, {}) == OF_HOST
 
 
-def test_site_gets_accepted_findings() -> None:
-    assert read_inventory("etcd_cluster", {}) == OF_HOST | {"accept": ["lease.held=1"]}
-    assert read_inventory("etcd_cluster", {"accept": []}) == OF_HOST
+@pytest.mark.parametrize("name", ["etcd_cluster", "context_mark", "database_repair", "uninstall"])
+def test_risks_of_one_run_are_added_to_the_lasting_ones(name: str) -> None:
+    accepted = {"kubeblocks_accept": ["clock.skew"], "kubeblocks_accept_once": "lease.held=1,failover.multiple"}
+    assert read_inventory(name, {}, **accepted)["accept"] == ["clock.skew", "lease.held=1", "failover.multiple"]
+    assert "accept" not in read_inventory(name, {"accept": []}, **accepted)
+
+
+@pytest.mark.parametrize(
+    "risk", ["postgresql.drop=1", "postgresql.alone=1", "failover.quorum_lost", "lease.held=1", "uninstall.no_network"]
+)
+def test_lasting_risks_cannot_delete_data_or_mark_a_cluster(risk: str) -> None:
+    with pytest.raises(AnsibleActionFail, match="can only be accepted for one run"):
+        read_inventory("postgresql_cluster", {}, kubeblocks_accept=[risk])
+
+
+def test_risks_of_one_run_are_refused_in_an_inventory() -> None:
+    accepted = {"kubeblocks_accept_once": ["failover.multiple"]}
+    with pytest.raises(AnsibleActionFail, match="is set in the inventory"):
+        read_inventory("context_mark", {}, **accepted, hostvars={"east": accepted})
+
+
+def test_only_a_misspelled_risk_of_this_run_stops_a_failover() -> None:
+    assert read_inventory("context_mark", {}, kubeblocks_accept=["clock.scew"])["accept"] == ["clock.scew"]
+    with pytest.raises(AnsibleActionFail, match="is not the id of a finding"):
+        read_inventory("context_mark", {}, kubeblocks_accept_once="failover.mutiple")
 
 
 def test_context_of_a_task_is_not_looked_for_in_the_kubeconfig_of_its_host() -> None:

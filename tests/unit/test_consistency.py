@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import ast
 import importlib
 import re
 import subprocess
@@ -17,10 +16,11 @@ from ansible.parsing.dataloader import DataLoader
 from ansible.template import Templar
 
 from ansible_collections.kubeblocks.multicluster.plugins.filter.operator_rules import version_defaults
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._findings import catalog
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import AUTH_OPTIONS
 from ansible_collections.kubernetes.core.plugins.module_utils.args_common import AUTH_ARG_SPEC
 from helpers.findings import NEVER_ACCEPTED
-from publish import variables
+from publish import generate, variables
 
 ROOT = Path(__file__).parents[2]
 COLLECTION = "ansible_collections.kubeblocks.multicluster.plugins"
@@ -76,8 +76,9 @@ def test_argument_specs_show_the_defaults(role: str) -> None:
     )
 
 
-def test_page_of_variables_is_up_to_date() -> None:
-    assert variables.PAGE.read_text() == variables.format_page(), "run make docs"
+def test_generated_files_are_up_to_date() -> None:
+    stale = [str(path) for path, text in generate.make_files().items() if path.read_text() != text]
+    assert stale == [], "run make generate"
 
 
 @pytest.mark.parametrize("role", ROLES)
@@ -198,22 +199,6 @@ def test_modules_that_write_have_what_the_check_of_identity_needs(name: str) -> 
     )
 
 
-def test_list_of_fatal_findings() -> None:
-    """Check that ``NEVER_ACCEPTED`` has the id of every FatalFinding in the code, and of no ordinary Finding.
-
-    Where the class of a finding depends on the case, test_documents.py compares it.
-    """
-    ids: dict[str, set[Any]] = {"Finding": set(), "FatalFinding": set()}
-    for path in (ROOT / "plugins").glob("module*/**/*.py"):
-        for node in ast.walk(ast.parse(path.read_text())):
-            if isinstance(node, ast.Call) and (kind := ast.unparse(node.func)) in ids:
-                parts, first = path.relative_to(ROOT / "plugins").with_suffix("").parts, node.args[0]
-                constants = vars(importlib.import_module(".".join([COLLECTION, *parts])))
-                ids[kind].add(first.value if isinstance(first, ast.Constant) else constants.get(ast.unparse(first)))
-    assert ids["FatalFinding"] | {"failover.operation_in_progress"} == NEVER_ACCEPTED
-    assert ids["Finding"] & NEVER_ACCEPTED == set()
-
-
 # Files
 
 
@@ -257,3 +242,7 @@ def test_git_ignores_no_source() -> None:
     command = ["git", "check-ignore", "--stdin", "-z"]
     result = subprocess.run(command, cwd=ROOT, input=names, capture_output=True, text=True, check=False)
     assert sorted(result.stdout.split("\0"))[1:] == []
+
+
+def test_findings_that_nobody_may_accept() -> None:
+    assert {kind.id for kind in catalog.KINDS if kind.acceptance == catalog.NEVER} == NEVER_ACCEPTED

@@ -10,11 +10,11 @@ from markdown_it import MarkdownIt
 from words import find_old_words
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._failover.rules.mark import RISKS
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._findings import catalog
 from helpers.findings import NEVER_ACCEPTED
 from helpers.mutations import load_module
 
 ROOT = Path(__file__).parents[2]
-REFUSALS = ROOT / "docs" / "reference" / "refusals.md"
 # The prefixes of the ids of preflight's findings.
 _PREFIXES = (
     "access|address|api|ca|chart|clock|context|crds|credential|exposure|failure_domain|helm|identity|image|inventory|"
@@ -32,15 +32,15 @@ FAILURE_DOMAINS = {f"failure_domain.{key}" for key in ("boot_id", "machine_id", 
 
 def find_ids_in_code() -> set[str]:
     """Return the ids of all findings, by searching the modules and their utilities for strings of that form."""
-    text = "\n".join(path.read_text() for path in (ROOT / "plugins").glob("module*/**/*.py"))
+    paths = [path for path in (ROOT / "plugins").rglob("*.py") if path.name != "catalog.py"]
+    text = "\n".join(path.read_text() for path in paths)
     return {
         name for name in re.findall(r'"([a-z_]+\.[a-z_]+)(?:"|={)', text) if not _NO_ID.fullmatch(name)
     } | FAILURE_DOMAINS
 
 
-def test_each_id_has_a_row_on_the_page_of_refusals() -> None:
-    first_cells = " ".join(re.findall(r"^\| (`.*?) \|", REFUSALS.read_text(), re.MULTILINE))
-    assert {*re.findall(r"`([a-z_.]+)(?:=[A-Z]+)?`", first_cells)} == find_ids_in_code()
+def test_catalog_has_each_id_once() -> None:
+    assert sorted(kind.id.partition("=")[0] for kind in catalog.KINDS) == sorted(find_ids_in_code())
 
 
 def test_findings_are_tested_in_the_lab() -> None:
@@ -115,16 +115,15 @@ def test_prose_is_wrapped() -> None:
 
 
 def test_refusals_of_failover() -> None:
-    text = REFUSALS.read_text()
-    listed = dict(re.findall(r"^\| `(fail(?:over|back)\.[a-z_]+)` \|.*\| (yes|no) \|$", text, re.MULTILINE))
+    listed = {kind.id: kind.acceptance != catalog.NEVER for kind in catalog.FAILOVER if "=" not in kind.id}
     never = {name for name in NEVER_ACCEPTED if name.startswith(("failover.", "failback."))}
-    assert listed == dict.fromkeys(never, "no") | dict.fromkeys(RISKS, "yes")
+    assert listed == dict.fromkeys(never, False) | dict.fromkeys(RISKS, True)
     tests = Path(__file__).parent / "_failover" / "rules"
     mark, unmark = (load_module(str(tests / f"test_{name}.py"), name) for name in ("mark", "unmark"))
     cases = [mark.get_refusals(**case[0]) for case in mark.CASES.values()] + list(
         map(unmark.get_refusals, unmark.CASES)
     )
-    assert {(each.id, "yes" if each.acceptable else "no") for case in cases for each in case} == {*listed.items()}
+    assert {(each.id, each.acceptable) for case in cases for each in case} == {*listed.items()}
 
 
 def test_words() -> None:

@@ -15,7 +15,7 @@ ENGINES = {path.parent.name for path in PLUGINS.glob("module_utils/*/engine.py")
 }  # its engine.py only has the contract that engines implement
 # From the lowest layer up. Packages of one layer do not import each other.
 LAYERS: list[set[str]] = [
-    {"_report", "_context_names", "_guard"},
+    {"_report", "_context_names", "_guard", "_findings"},
     {"_kube"},
     {"_contexts"},
     {"_module"},

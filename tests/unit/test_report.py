@@ -2,20 +2,16 @@
 
 from __future__ import annotations
 
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._report import (
-    WARN,
-    Finding,
-    remember_secrets,
-    shorten,
-)
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._findings.finding import Finding, Severity
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._report import remember_secrets, shorten
 
 
 def test_text_of_a_finding() -> None:
     finding = Finding(
-        "token.expires", "k8s-1", "a token expires today", "then the operator stops", "Renew it", severity=WARN
+        "token.expires", "k8s-1", "a token expires today", "then the operator stops", "Renew it", severity=Severity.WARN
     )
     assert str(finding) == "k8s-1: a token expires today. Then the operator stops. Renew it. [token.expires]"
-    question = Finding("token.expires", "k8s-1", "is this intended?", "it expires", "Renew it", severity=WARN)
+    question = Finding("token.expires", "k8s-1", "is this intended?", "it expires", "Renew it", severity=Severity.WARN)
     assert str(question) == "k8s-1: is this intended? It expires. Renew it. [token.expires]"
 
 

@@ -8,13 +8,13 @@ from dataclasses import fields
 from typing import Any
 
 from .._contexts import Contexts
+from .._findings.finding import Finding
 from .._helm.releases import list_releases, read_release
 from .._kube.certificates import check_ca, require_cryptography
 from .._kube.client import Client
 from .._kube.cluster_info import get_ipv4_addresses, is_ready, read_service_networks
 from .._kube.objects import read_secret
 from .._kube.parallel import query_all
-from .._report import FatalFinding, Finding
 from .rules.compatibility import check_cas, check_existing_clusters
 from .rules.config import MeshConfig, check_configs, select_members
 from .rules.helm_values import CERTGEN
@@ -219,7 +219,7 @@ def is_managed(context: Mapping[str, Any]) -> bool:
 def _check_unreachable(clusters: ClusterFacts) -> list[Finding]:
     """Return a finding that nobody may accept for each cluster that could not be queried."""
     return [
-        FatalFinding(
+        Finding(
             "mesh.unreachable",
             name,
             f"it cannot be queried: {entry['problem'].rstrip('.')}",

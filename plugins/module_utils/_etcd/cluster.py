@@ -8,6 +8,7 @@ from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 
 from .._contexts import Contexts
+from .._findings.finding import select_blocking
 from .._kube.client import Client
 from .._kube.errors import ModuleError
 from .._kube.exposure import CLOUDS, LOAD_BALANCER, check_load_balancers
@@ -24,7 +25,6 @@ from .._kubeblocks.rules.placement import check_placement_names
 from .._kubeblocks.rules.pod_settings import changes_members, check_pod_metadata, make_pod_settings
 from .._kubeblocks.stubs import create_stubs
 from .._module import Module, join_results
-from .._report import select_blocking
 from .pod_settings import prepare_pod_settings, require_unmarked
 from .ports import close_ports
 from .rules.cluster_changes import require_safe_change, require_same_tls

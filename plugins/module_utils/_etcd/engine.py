@@ -7,6 +7,7 @@ from collections.abc import Collection, Mapping, Sequence
 from itertools import chain
 from typing import Any
 
+from .._findings.finding import Finding
 from .._kube.client import Client
 from .._kube.parallel import query_all
 from .._kubeblocks.clusters import list_clusters, split_databases
@@ -16,7 +17,6 @@ from .._kubeblocks.rules.members import MemberSample, MemberState, MemberView
 from .._kubeblocks.rules.prometheus import Source
 from .._kubeblocks.stubs import find_missing_stub
 from .._module import Module
-from .._report import Finding
 from .last_log import read_start_failure
 from .leader import EtcdLeaderMove
 from .members import read_member, read_member_list, read_space

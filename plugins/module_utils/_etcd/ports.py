@@ -9,6 +9,7 @@ from functools import partial
 from itertools import product
 from typing import Any, TypeVar
 
+from .._findings.finding import Finding, join_findings, select_blocking
 from .._kube.client import JSON_PATCH, Client
 from .._kube.errors import ApiError, ModuleError, get_reason
 from .._kube.network_policies import API_VERSION, KIND
@@ -35,7 +36,7 @@ from .._kubeblocks.rules.database import Database
 from .._kubeblocks.rules.members import MemberSample
 from .._kubeblocks.rules.pod_settings import adapt_pod_settings, copy_pod_settings
 from .._module import Module
-from .._report import Finding, make_line, select_blocking
+from .._report import make_line
 from .etcdctl import ETCD_CONTAINER
 from .rules import ports as rules
 from .rules.cluster_object import ETCD
@@ -162,7 +163,7 @@ def require_closed_ports(module: Module) -> dict[str, Any]:
         return {"changed": False}
     database = parse_database(cluster, ETCD)
     answers = _run_everywhere(module, database, _check)
-    findings = rules.join_findings([finding for found, _is_new in answers for finding in found])
+    findings = join_findings([finding for found, _is_new in answers for finding in found])
     lines = [str(finding) for finding in select_blocking(findings, module.params["accept"])]
     if lines and not module.check_mode:
         start = f"{database.key} runs, but may be open to other Pods. Change that, or add the id to kubeblocks_accept:"
@@ -247,6 +248,6 @@ def inspect_ports(clients: Mapping[str, Client], database: Database, _samples: S
         return places[context].check_policies() or rules.check_result(context, places[context].read_result())
 
     answers, errors = query_all(places, query, _SECONDS)
-    findings = rules.join_findings([finding for found in answers.values() for finding in found])
+    findings = join_findings([finding for found in answers.values() for finding in found])
     unknown = [f"{name}: cannot tell whether its ports are closed: {get_reason(each)}" for name, each in errors.items()]
     return Inspection(notes=[*map(str, findings), *unknown])

@@ -11,6 +11,7 @@ from dataclasses import asdict, dataclass, replace
 from typing import Any
 
 from .._contexts import Contexts
+from .._findings.finding import Finding, select_blocking
 from .._health.observe import format_verdicts
 from .._health.rules.verdict import OBSERVER_ISOLATED, UNKNOWN
 from .._kube.cluster_info import note_response
@@ -22,7 +23,6 @@ from .._kubeblocks.marks import Marks, write_marks
 from .._kubeblocks.rules.marks import STATE_MARKED
 from .._kubeblocks.rules.quorum import SAFE
 from .._module import Module
-from .._report import Finding, select_blocking
 from . import admission_policy
 from .leaders import move_leaders
 from .mark_record import make_marks

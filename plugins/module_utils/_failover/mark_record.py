@@ -6,11 +6,11 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Any
 
+from .._findings.finding import Finding
 from .._kubeblocks.clusters import get_volume_templates
 from .._kubeblocks.marks import Marks, hash_samples
 from .._kubeblocks.rules.database import Database
 from .._kubeblocks.rules.marks import STATE_MARKED, STATE_MARKING
-from .._report import Finding
 from .._run import get_author, get_run_id, get_timestamp
 from .operator_update import PATCH, UpdateMethod
 from .plan import FailoverPlan

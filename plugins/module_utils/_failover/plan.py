@@ -10,6 +10,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from .._contexts import Contexts
+from .._findings.finding import Finding, select_blocking
 from .._health.observe import HealthReport, observe_health, require_long_observation
 from .._health.rules.verdict import DEAD
 from .._kube.client import Client
@@ -19,7 +20,6 @@ from .._kubeblocks.marks import read_contexts_to_disable
 from .._kubeblocks.rules.former_members import find_former_clusters
 from .._kubeblocks.rules.marks import STATE_UNMARKING
 from .._module import Module
-from .._report import Finding, select_blocking
 from .._run import get_author, get_timestamp, make_risk
 from .._run_lock import hold_lock
 from .operator_state import OperatorState, read_operator_state
@@ -217,13 +217,13 @@ def require_valid_options(module: Module) -> None:
     """Raise ModuleError if the options of a failover or a failback are invalid.
 
     That is the case for an observation that is too short, for a simulation that names no contexts to mark, and for an
-    id in ``accept`` that is neither in ``RISKS`` nor the risk of a held Lease.
+    accepted refusal of these playbooks that is not in ``RISKS``.
     """
     params = module.params
     require_long_observation(params)
     if params["simulate"] and (params["state"] != MARKED or not params["names"]):
         raise ModuleError("cannot simulate a failure: set names to the contexts that are assumed to be dead.")
-    unknown = find_unknown_risks(risk for risk in params["accept"] if not risk.startswith(make_risk("")))
+    unknown = find_unknown_risks(params["accept"])
     if unknown:
         risks = ", ".join((*RISKS, make_risk("ID")))
         raise ModuleError(f"cannot accept {', '.join(unknown)}: it is not a risk. Risks are {risks}.")

@@ -12,6 +12,7 @@ from typing import Any, NamedTuple
 
 from .._contexts import Contexts
 from .._engines import ENGINES, dismiss_member, prepare_return
+from .._findings.finding import Finding, select_blocking
 from .._health.control_plane_probe import ControlPlaneProbe
 from .._health.observe import format_verdicts
 from .._health.rules.member_probe import merge_member_views
@@ -25,7 +26,6 @@ from .._kubeblocks.keepers import delete_keeper, list_keepers
 from .._kubeblocks.marks import read_unavailable_contexts, write_marks
 from .._kubeblocks.rules.marks import STATE_UNMARKING
 from .._module import Module
-from .._report import Finding, select_blocking
 from .admission_policy import update_policy
 from .member_states import describe_changes_while_marked, remove_ended_pods
 from .operator_state import select_reachable

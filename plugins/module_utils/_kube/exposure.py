@@ -13,7 +13,8 @@ import socket
 from collections.abc import Iterable, Mapping, Sequence
 from itertools import chain
 
-from .._report import INFO, FatalFinding, Finding, shorten_list
+from .._findings.finding import Finding, Severity
+from .._report import shorten_list
 
 INTERNAL, INTERNET = "internal", "internet"
 SCOPES = (INTERNAL, INTERNET)
@@ -128,7 +129,7 @@ def check_load_balancers(
     shared = sorted(set(make_annotations(clouds, scope, annotations)) & SHARING_ANNOTATIONS)
     if shared and several:
         findings.append(
-            FatalFinding(
+            Finding(
                 ONE_LOAD_BALANCER,
                 owner,
                 f"annotation {shorten_list(shared)} would be set on the Service of every member",
@@ -138,7 +139,7 @@ def check_load_balancers(
         )
     if "vke" in clouds and VKE_SUBNET not in annotations:
         findings.append(
-            FatalFinding(
+            Finding(
                 NO_VKE_SUBNET,
                 owner,
                 f"the preset vke has no annotation {VKE_SUBNET}",
@@ -221,7 +222,7 @@ def check_client_port(scope: str) -> list[Finding]:
             "port 2379 is not opened on the peers' load balancers, because they are reachable from the internet",
             "the client URLs that the members advertise do not work; clients need the Services for clients",
             "Accept this finding to open the port",
-            severity=INFO,
+            severity=Severity.INFO,
         )
     ]
 

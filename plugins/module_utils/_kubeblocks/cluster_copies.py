@@ -223,5 +223,5 @@ def require_unused_name(params: Mapping[str, Any], control: Client, cluster: Map
         raise ModuleError(
             f"{refusal}: there was a database with this name, and a new one would not continue it. If its control "
             "plane was lost, run replace_control_plane. If nobody needs it any more, add "
-            f"{risk} to kubeblocks_accept. Or choose another name. This is left of it:{lines}"
+            f"{risk} to kubeblocks_accept_once. Or choose another name. This is left of it:{lines}"
         )

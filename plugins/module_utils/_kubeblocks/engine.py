@@ -12,10 +12,10 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any, NamedTuple, TypeVar
 
+from .._findings.finding import Finding
 from .._kube.client import Client
 from .._kube.errors import ModuleError
 from .._module import Module
-from .._report import Finding
 from .leader import LeaderMove
 from .rules.database import Database
 from .rules.engine import EngineRules, Target, Times

@@ -7,11 +7,11 @@ from collections.abc import Callable, Collection, Mapping, Sequence
 from typing import Any
 
 from .._contexts import Contexts
+from .._findings.finding import Finding
 from .._kube.client import Client
 from .._kube.cluster_info import read_cluster_uid
 from .._kube.parallel import query_with_retry
 from .._module import Module
-from .._report import Finding
 from .clusters import list_clusters
 from .keepers import delete_keeper, list_keepers
 from .marks import read_marks

@@ -13,6 +13,7 @@ from typing import Any
 
 from .._context_names import make_aliases
 from .._contexts import Contexts
+from .._findings.finding import Finding
 from .._kube.client import Client
 from .._kube.cluster_info import get_server_identity, read_cluster_uid
 from .._kube.environment import prepare_task_environment
@@ -20,7 +21,6 @@ from .._kube.errors import ApiError, ModuleError, make_other_cluster_error
 from .._kube.kubeconfig import write_portable_kubeconfig
 from .._kube.parallel import query_all
 from .._module import Module
-from .._report import Finding
 from .context_record import get_control_plane_uid, read_record
 from .marks import read_unavailable_contexts
 from .rules import context_record as rules

@@ -6,9 +6,9 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
+from .._findings.finding import Finding, select_blocking
 from .._kube.errors import ModuleError
 from .._module import Module
-from .._report import Finding, select_blocking
 from .clusters import cluster_path
 
 _PROTECTED = "DoNotTerminate"

@@ -354,7 +354,7 @@ class Renewal:
             message = (
                 f"{key}: its certificates cannot be renewed, because {secret} in the control plane has another CA. "
                 f"Put the earlier one back. Or give the CA file of endpoints to all clients, {after}and run site with "
-                f"{risk} in kubeblocks_accept."
+                f"{risk} in kubeblocks_accept_once."
             )
             if self._count_days() < rules.WARNING_DAYS or not names <= self._names:
                 raise ModuleError(message, changed=bool(self._changes))

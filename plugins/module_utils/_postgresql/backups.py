@@ -17,6 +17,7 @@ from pathlib import Path
 from typing import Any
 
 from .._contexts import Contexts
+from .._findings.finding import Finding
 from .._guard import places
 from .._guard.backup import backup_commands
 from .._guard.backup.archive import describe_time
@@ -30,7 +31,7 @@ from .._kube.probe_pod import PROBE_CONTAINER, ProbeError, ProbePod, running_pod
 from .._kubeblocks.rules.cluster_object import parse_database
 from .._kubeblocks.rules.database import Database
 from .._module import Module
-from .._report import FatalFinding, Finding, make_line, remember_secrets
+from .._report import make_line, remember_secrets
 from .patroni import read_reports
 from .rules.backups import CREDENTIALS, check_earlier_archives, get_folder, make_store_settings
 from .rules.objects import POD_SECURITY, TOOLS_VOLUME, make_rclone_container, make_store_secret, make_temporary_volume
@@ -173,7 +174,7 @@ def read_present_settings(client: Client, database: Database) -> str:
 
 def _make_finding(context: str, message: str, cure: str) -> Finding:
     """Return the refusal which says that the members cannot use the store, with this message and cure."""
-    return FatalFinding("postgresql.store", context, message, "the members cannot use the store", cure)
+    return Finding("postgresql.store", context, message, "the members cannot use the store", cure)
 
 
 def check_store(

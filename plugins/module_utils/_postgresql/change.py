@@ -9,6 +9,7 @@ from functools import cache, partial
 from typing import Any
 
 from .._contexts import Contexts
+from .._findings.finding import Finding
 from .._kube.client import Client
 from .._kube.compare import contains
 from .._kube.errors import ModuleError
@@ -26,7 +27,6 @@ from .._kubeblocks.rules.database import Database
 from .._kubeblocks.store import OpenStore
 from .._kubeblocks.tls import read_files
 from .._module import Module, join_results
-from .._report import Finding
 from .backups import check_store, read_present_settings, read_store_settings
 from .cluster import check_request, make_renewal, refuse, replace_options, update_proxy, write_objects
 from .fence import fence_replaced_clusters
@@ -131,7 +131,7 @@ class Change:
         settings, findings = read_store_settings(module, database, setup)
         is_same_place = existing.backup_image and setup.backup_place == existing.backup_place
         if findings and is_same_place:  # a new control plane lacks the Secret
-            module.warn(f"{database.key} keeps its store as it is. {findings[0].context}: {findings[0].message}.")
+            module.warn(f"{database.key} keeps its store as it is. {findings[0].subject}: {findings[0].message}.")
             return setup, ""
         if settings:
             findings = check_same_key(database.key, read_present_settings(module.client(), database), settings)

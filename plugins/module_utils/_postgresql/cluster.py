@@ -10,6 +10,7 @@ from functools import partial
 from typing import Any
 
 from .._contexts import Contexts
+from .._findings.finding import Finding, select_blocking
 from .._guard.election.election import MEMBERS
 from .._guard.places import API_PORT
 from .._kube.client import Client
@@ -42,7 +43,6 @@ from .._kubeblocks.rules.tls import TRUSTED, Files
 from .._kubeblocks.store import OpenStore
 from .._kubeblocks.tls import Renewal, plan_writes, read_files
 from .._module import Module, join_results
-from .._report import FatalFinding, Finding, select_blocking
 from .backups import check_store, open_pod, read_key, read_store_settings
 from .links import connect_members
 from .members import read_cluster_uids
@@ -122,7 +122,7 @@ def _check_entries(params: Mapping[str, Any], setup: Setup) -> list[Finding]:
         *roles.find_refused_renewals(users, params["new_passwords"]),
     ]
     problems += find_refused_slots(params["slots"], databases, setup.all_parameters)
-    return [FatalFinding("postgresql.option", params["name"], *texts) for texts in problems]
+    return [Finding("postgresql.option", params["name"], *texts) for texts in problems]
 
 
 def check_request(module: Module, setup: Setup) -> list[Finding]:
@@ -173,7 +173,7 @@ def plan_new_cluster(
         cure = "If its control plane was lost, run replace_control_plane. Otherwise choose another name"
         message = f"an earlier database has left Pods or volumes in {', '.join(used)}"
         impact = "two primaries could come of them"
-        refuse(module, [FatalFinding("postgresql.orphans", database.key, message, impact, cure)], "create")
+        refuse(module, [Finding("postgresql.orphans", database.key, message, impact, cure)], "create")
     require_unused_name(params, control, render(database, setup, params["termination_policy"]).cluster)
     setup = replace(setup, cluster_uids=read_cluster_uids(module, database))
     setup, settings = plan_store(module, database, setup, "create")

@@ -8,6 +8,7 @@ from contextlib import suppress
 from types import MappingProxyType
 from typing import Any
 
+from .._findings.finding import Finding
 from .._guard.election.election import MEMBERS
 from .._guard.places import API_PORT, GUARD_PORT, POOL_PORT, PORT, get_database_name
 from .._kube.client import Client
@@ -18,7 +19,6 @@ from .._kubeblocks.rules.database import Database
 from .._kubeblocks.rules.members import MemberSample, MemberState, MemberView, parse_expiry
 from .._kubeblocks.rules.prometheus import Source
 from .._kubeblocks.rules.quorum import quorum
-from .._report import Finding
 from .addresses import find_closed_addresses
 from .alone import restore
 from .backups import back_up

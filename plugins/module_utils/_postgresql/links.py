@@ -6,6 +6,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
+from .._findings.finding import select_blocking
 from .._kube.client import Client
 from .._kube.errors import ModuleError
 from .._kube.exposure import INTERNAL, check_database_ports, is_on_internet
@@ -14,7 +15,6 @@ from .._kubeblocks.links import update_links
 from .._kubeblocks.rules.cluster_object import parse_database
 from .._kubeblocks.rules.links import Link, Objects
 from .._module import Module
-from .._report import select_blocking
 from .remains import read_setups
 from .rules.links import list_links
 from .rules.settings import POSTGRESQL

@@ -8,6 +8,7 @@ from dataclasses import replace
 from typing import Any
 
 from .._contexts import Contexts
+from .._findings.finding import Finding
 from .._guard.election.election import MEMBERS
 from .._kube.client import Client
 from .._kube.cluster_info import is_ready
@@ -20,7 +21,6 @@ from .._kubeblocks.rules.cluster_object import parse_database
 from .._kubeblocks.rules.database import Database
 from .._kubeblocks.rules.quorum import Member, calculate_quorum
 from .._module import Module
-from .._report import Finding
 from .backups import check_store, read_store_settings
 from .cluster import check_request, make_setup, refuse
 from .rules.checks import check_etcd_layout, check_etcd_version, check_home, get_etcd_version, has_tls

@@ -8,6 +8,7 @@ from collections.abc import Sequence
 from dataclasses import replace
 from typing import Any
 
+from .._findings.finding import Finding
 from .._guard import places
 from .._guard.trial import Request
 from .._kube.client import Client
@@ -16,7 +17,6 @@ from .._kube.probe_pod import PROBE_CONTAINER, ProbeError, ProbePod, running_pod
 from .._kubeblocks.authority import create_authority
 from .._kubeblocks.rules.database import Database
 from .._module import Module
-from .._report import Finding
 from .rules.checks import check_trial, parse_trial
 from .rules.objects import POD_SECURITY
 from .rules.parameters import get_memory

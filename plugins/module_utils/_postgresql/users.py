@@ -10,12 +10,12 @@ from dataclasses import dataclass, field, replace
 from functools import cache, cached_property, partial
 from typing import Any
 
+from .._findings.finding import Finding, select_blocking
 from .._guard.places import INVALID_DATABASE
 from .._kube.errors import ApiError, ModuleError
 from .._kube.objects import Writes, summarize_steps, write_steps
 from .._kube.wait import wait_until
 from .._module import join_results
-from .._report import FatalFinding, Finding, select_blocking
 from .logins import LoginSecrets, plan_record, read_logins
 from .passwords import make_password, make_role_verifier
 from .patroni import run_sql, send
@@ -488,4 +488,4 @@ class Users:
 
     def _refuse(self, problem: Problem) -> None:
         """Add a problem of the inventory to ``failures``, so that the run goes on and fails at its end."""
-        self.failures.append(str(FatalFinding("postgresql.option", self.roll.database.key, *problem)))
+        self.failures.append(str(Finding("postgresql.option", self.roll.database.key, *problem)))

@@ -10,6 +10,7 @@ from dataclasses import dataclass, replace
 from http import HTTPStatus
 from typing import Any
 
+from .._findings.finding import Finding
 from .._kube.client import Client
 from .._kube.errors import ApiError, ModuleError
 from .._kube.objects import collection_path
@@ -24,7 +25,6 @@ from .._kubeblocks.rules.database import Database
 from .._kubeblocks.rules.roll import RollMember
 from .._kubeblocks.volumes import await_volume, get_capacity, get_claim_path, is_smaller
 from .._module import Module
-from .._report import FatalFinding, Finding
 from .patroni import find_own_transactions, hold, release
 from .roll import MemberRoll, is_doomed
 from .rules.changes import Member, Members, choose_earlier_reports, find_data_obstacle, is_stopped, offer_one_copy
@@ -183,7 +183,7 @@ def check_growth(clients: Mapping[str, Client], database: Database, pods: Collec
             clients[database.get_context(pod)].patch(get_claim_path(database, pod), _make_request(size), dry_run=True)
         except ApiError as problem:
             message = f"{database.get_context(pod)} does not let its volume grow to {size}: {problem.reason}"
-            findings.append(FatalFinding("postgresql.volume", pod, message, "the volumes would differ", _LIMITS))
+            findings.append(Finding("postgresql.volume", pod, message, "the volumes would differ", _LIMITS))
     return findings
 
 
@@ -201,7 +201,7 @@ def check_claims(clients: Mapping[str, Client], database: Database, setup: Setup
         except ApiError as problem:
             if problem.status == HTTPStatus.FORBIDDEN and "cannot create resource" not in problem.reason:
                 message = f"it refuses a volume of {setup.storage}: {problem.reason}"
-                findings.append(FatalFinding("postgresql.volume", context, message, "it would not start", _LIMITS))
+                findings.append(Finding("postgresql.volume", context, message, "it would not start", _LIMITS))
     return findings
 
 

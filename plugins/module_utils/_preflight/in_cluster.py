@@ -13,6 +13,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from .._contexts import Contexts
+from .._findings.finding import Finding
 from .._kube.client import Client
 from .._kube.credentials import find_missing_permissions
 from .._kube.networks import split_server
@@ -35,7 +36,6 @@ from .._kubeblocks.rules.context_record import get_operator_endpoints
 from .._kubeblocks.rules.members import get_pod_phase
 from .._kubeblocks.rules.operator import render_kubeconfig
 from .._kubeblocks.rules.pod_settings import PodSettings, adapt_pod_settings, make_settings_from_values
-from .._report import Finding
 from .rules import in_cluster as rules
 from .rules.context_facts import ContextFacts
 

@@ -125,7 +125,8 @@ def add_databases(module: Module, plan: Plan, journal: Journal) -> Plan:
         and plan.control.has_earlier_release(*release)
     ):
         refusals.append(
-            f"the operator was there before site. To remove it all the same: -e uninstall_accept={ADOPTED_OPERATOR}"
+            f"the operator was there before site. To remove it all the same: "
+            f"-e kubeblocks_accept_once={ADOPTED_OPERATOR}"
         )
     refuse(refusals)
     keys = sorted({*params["databases"], *earlier}, key=lambda key: (key not in coordinators, key))

@@ -6,6 +6,7 @@ kubeblocks_database: ""
 kubeblocks_database_namespaces: "{{ __common_databases | map(attribute='namespace') | unique }}"
 kubeblocks_credentials_secret: ""
 kubeblocks_accept: []
+kubeblocks_accept_once: []
 kubeblocks_request_timeout: 0
 kubeblocks_wait_timeout: 300
 kubeblocks_version: 1.0.2

@@ -48,8 +48,14 @@ argument_specs:
         type: str
         default: ""
       kubeblocks_accept:
-        description: Ids of findings that do not stop C(preflight) and C(site). C(failover), C(repair), C(restore) and
-          C(switchover) never use it. Each has a variable of its own, for one run.
+        description: Ids of findings that are lasting facts of this installation, and stop no run. It cannot accept what
+          deletes data, marks a cluster or gives up commits.
+        type: list
+        elements: str
+        default: []
+      kubeblocks_accept_once:
+        description: Ids of findings to accept in this run, besides those in C(kubeblocks_accept). Give it with C(-e),
+          because it is refused in an inventory.
         type: list
         elements: str
         default: []

@@ -2,7 +2,6 @@
 failover_names: []
 failover_purpose: failure
 failover_reason: ""
-failover_accept: []
 failover_orphans: report
 failover_delete_claims: []
 failover_window: 60

@@ -21,11 +21,6 @@ argument_specs:
         description: Reason, for the record of marks.
         type: str
         default: ""
-      failover_accept:
-        description: Ids of findings to accept in this run.
-        type: list
-        elements: str
-        default: []
       failover_orphans:
         description: "In failback, what to do with orphans: objects whose Cluster no longer exists in the control
           plane."

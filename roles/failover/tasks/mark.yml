@@ -17,7 +17,6 @@
     purpose: "{{ failover_purpose }}"
     reason: "{{ failover_reason }}"
     command: ansible-playbook {{ __common_inventories }}
-    accept: "{{ failover_accept }}"
     orphans: "{{ failover_orphans }}"
     delete_claims: "{{ failover_delete_claims }}"
     databases: "{{ __common_chosen | map('dict2items') | map('selectattr', 'key', 'in', ['namespace', 'name']) | map('items2dict') }}"

@@ -1,7 +1,6 @@
 ---
 - name: Peers | Update the peer lists of all clusters
   kubeblocks.multicluster.mesh_peers:
-    accept: "{{ failover_accept }}"
     request_timeout: "{{ kubeblocks_request_timeout or 3 }}"
     state: "{{ __failover_peers }}"
     assume_dead: "{{ __failover_assume_dead | default([]) }}"

@@ -32,7 +32,6 @@
       keep_days: "{{ item.backup_keep_days | default(postgresql_backup_keep_days) }}"
       hour: "{{ item.backup_hour | default(postgresql_backup_hour) }}"
       image: "{{ item.backup_image | default(postgresql_backup_image) }}"
-    accept: "{{ kubeblocks_accept + __postgresql_accept if __postgresql_accept is defined else omit }}"
     restore: "{{ __postgresql_restore | default(omit) }}"
     preflight: "{{ __postgresql_preflight | default(omit) }}"
   vars:

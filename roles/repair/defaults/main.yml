@@ -2,6 +2,5 @@
 repair_marked: []
 repair_compact: false
 repair_cluster_id: ""
-repair_accept: []
 repair_wait_timeout: 900
 repair_new_volumes: []

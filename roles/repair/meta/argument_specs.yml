@@ -21,12 +21,6 @@ argument_specs:
           renamed, and stays in their volumes.
         type: str
         default: ""
-      repair_accept:
-        description: What a message asks you to confirm, with its ID. C(lease.held=ID) continues although that run may
-          still be active, and C(repair.copy=ID) copies an object that most clusters do not have.
-        type: list
-        elements: str
-        default: []
       repair_wait_timeout:
         description: Seconds to wait for each step. A large database may need more until a new member has caught up.
         type: int

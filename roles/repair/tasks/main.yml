@@ -9,7 +9,6 @@
     compact: "{{ repair_compact }}"
     cluster_id: "{{ repair_cluster_id }}"
     credentials_secret: "{{ __common_credentials_secret if kubeblocks_credentials_secret else omit }}"
-    accept: "{{ repair_accept }}"
     wait_timeout: "{{ repair_wait_timeout }}"
   register: repair_result
   tags: [repair]

@@ -6,5 +6,4 @@ restore_target_time: ""
 restore_name: ""
 restore_folder: "{{ backup_folder | default('~/kubeblocks-backups') }}"
 restore_s3: "{{ backup_s3 | default({}) }}"
-restore_accept: []
 restore_timeout: 3600

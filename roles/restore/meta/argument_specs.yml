@@ -36,11 +36,6 @@ argument_specs:
         description: S3 store with the backups of etcd, C(backup_s3).
         type: dict
         default: {}
-      restore_accept:
-        description: Risks as the message names them, such as C(postgresql.alone=ID), or C(lease.held=ID) for a run that may still be active.
-        type: list
-        elements: str
-        default: []
       restore_timeout:
         description: Seconds to copy and restore the data of one member.
         type: int

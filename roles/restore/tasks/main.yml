@@ -19,7 +19,6 @@
       backup: "{{ restore_backup or ('latest' if __restore_names_backup else '') }}"
       target_time: "{{ restore_target_time | string }}"
       timeout: "{{ restore_timeout }}"
-    __postgresql_accept: "{{ restore_accept }}"
   when:
     - __restore_is_postgresql
     - __restore_names_backup or ansible_check_mode
@@ -45,7 +44,6 @@
     folder: "{{ restore_folder }}"
     s3: "{{ restore_s3 or omit }}"
     credentials_secret: "{{ __common_credentials_secret if kubeblocks_credentials_secret else omit }}"
-    accept: "{{ restore_accept }}"
     timeout: "{{ restore_timeout }}"
   register: restore_result
   when: not __restore_is_postgresql or (not __restore_names_backup and postgresql_result.results[0].exists | default(true))

@@ -1,4 +1,3 @@
 ---
 switchover_member: ""
 switchover_avoid: []
-switchover_accept: []

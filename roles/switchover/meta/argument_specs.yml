@@ -15,8 +15,3 @@ argument_specs:
         type: list
         elements: str
         default: []
-      switchover_accept:
-        description: Use C(lease.held=ID) to continue although the run with this ID may still be active. The message has the ID.
-        type: list
-        elements: str
-        default: []

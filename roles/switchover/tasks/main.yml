@@ -15,6 +15,5 @@
     member: "{{ switchover_member }}"
     avoid: "{{ switchover_avoid }}"
     credentials_secret: "{{ __common_credentials_secret if kubeblocks_credentials_secret else omit }}"
-    accept: "{{ switchover_accept }}"
   register: switchover_result
   tags: [switchover]

@@ -1,5 +1,4 @@
 ---
 uninstall_level: namespaces
 uninstall_databases: []
-uninstall_accept: []
 uninstall_record: "{{ inventory_dir | default('~', true) }}/.uninstall-{{ inventory_file | default('', true) | basename }}.json"

@@ -16,11 +16,6 @@ argument_specs:
         type: list
         elements: str
         default: []
-      uninstall_accept:
-        description: Risks to accept. The message names them.
-        type: list
-        elements: str
-        default: []
       uninstall_record:
         description: File that says what is left in dead clusters. By default a hidden one in the inventory.
         type: str

@@ -5,7 +5,6 @@
     only_data_planes: true
     level: "{{ uninstall_level }}"
     namespaces: "{{ kubeblocks_database_namespaces }}"
-    accept: "{{ uninstall_accept }}"
     record: "{{ uninstall_record }}.data-planes"
   when: groups.removed_data_plane | default([]) | length > 0
   tags: [uninstall]

@@ -9,7 +9,6 @@
     databases: "{{ uninstall_databases }}"
     namespaces: "{{ kubeblocks_database_namespaces }}"
     credentials_secret: "{{ __common_secret if kubeblocks_credentials_secret else omit }}"
-    accept: "{{ uninstall_accept }}"
     record: "{{ uninstall_record }}"
   register: uninstall_result
   tags: [uninstall]

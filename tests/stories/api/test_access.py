@@ -273,7 +273,7 @@ def test_facts_that_cannot_be_read(limited_user: tuple[Lab, Path]) -> None:
     assert await_findings(path, expected, managed=True) == expected
     params = make_options(path, accept=["storage.default_class", "placement.domains", "access.missing"])
     report = _preflight.run(Module(params))["preflight_report"]
-    messages = {(finding["id"], finding["context"]): finding["message"] for finding in report["findings"]}
+    messages = {(finding["id"], finding["subject"]): finding["message"] for finding in report["findings"]}
     assert messages["access.incomplete", "k8s-1"] == "this credential may not read storage"
     assert ("access.missing", "k8s-1") in messages
     assert ("storage.default_class", "k8s-1") not in messages

@@ -11,6 +11,7 @@ from typing import Any
 
 import pytest
 
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._findings.finding import Severity
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube import probe_pod
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks import marks, operator_secret
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.context_record import read_record
@@ -18,7 +19,6 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblock
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.permissions import (
     get_renewal_permission,
 )
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._report import WARN
 from helpers.failover import delete_policy, run_helm
 from helpers.kubeblocks import make_client
 from helpers.playbooks import call_module, kubectl, make_contexts
@@ -56,8 +56,8 @@ def test_preflight_and_status_warn_if_tokens_are_not_renewed(token_lab: Lab, tok
     options = make_options(token_lab, operator_namespace=NAME, service_account=NAME, manage_access=False)
     findings = summarize_findings(get_findings(options))
     assert {finding for finding in findings if finding[0].startswith(("token.", "operator."))} == {
-        ("token.not_renewable", "k8s-1", WARN),
-        ("token.renewal", "control", WARN),
+        ("token.not_renewable", "k8s-1", Severity.WARN),
+        ("token.renewal", "control", Severity.WARN),
     }
     options = {"contexts": make_contexts(token_lab), "operator_namespace": NAME, "namespace": NAME, "name": "etcd"}
     problems = call_module("status_info", options | {"request_timeout": 60})["status_report"]["problems"]

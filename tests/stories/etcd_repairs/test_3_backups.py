@@ -130,7 +130,7 @@ def test_two_of_three_clusters_are_lost_and_return(lab: Lab, backup: Path) -> No
         unmarked = run(lab, RESTORE, restore_give_up=list(LOST.values()))
         assert unmarked.code != 0 and unmarked.output.count("[restore.not_marked]") >= 2, unmarked.output
         # This host reaches only half of the clusters, so the verdict stays uncertain.
-        marked = run_with_short_window(lab, "failover", failover_names=list(LOST), failover_accept=RISKS, **MESH)
+        marked = run_with_short_window(lab, "failover", failover_names=list(LOST), kubeblocks_accept_once=RISKS, **MESH)
         assert marked.code == 0 and have_marks(lab, *LOST), marked.output
         unnamed = run(lab, RESTORE, restore_wait_timeout=5)
         assert unnamed.code != 0 and "[restore.names]" in unnamed.output, unnamed.output

@@ -13,7 +13,6 @@ from helpers.labs import list_databases
 from helpers.playbooks import SITE, call_module, kubectl, make_contexts
 from helpers.waiting import wait_for, wait_until
 from lab.build.programs import ETCD_VERSION, OLDER_ETCD_VERSION
-from lab.inventory import ACCEPTED
 from lab.settings import Lab
 
 NAMES = {"namespace": "older", "name": "older"}
@@ -41,7 +40,7 @@ def create_older(lab: Lab) -> None:
         refused = run(lab, SITE, **OLDER, etcd_version=OLDER_ETCD_VERSION)
         accept = re.findall(r"cluster\.name_taken=\w+", refused.output)
         assert refused.code != 0 and accept, f"the data planes have copies of the deleted Cluster: {refused}"
-    succeed(lab, "site", **OLDER, etcd_version=OLDER_ETCD_VERSION, kubeblocks_accept=[*ACCEPTED, *accept])
+    succeed(lab, "site", **OLDER, etcd_version=OLDER_ETCD_VERSION, kubeblocks_accept_once=accept)
 
 
 def has_memory(lab: Lab, limit: str) -> bool:

@@ -71,7 +71,7 @@ def test_backup_is_restored_into_a_new_etcd(lab: Lab, tmp_path: Path) -> None:
 def test_last_member_goes_on(lab: Lab) -> None:
     wait_until(lambda: is_healthy(lab, ETCD))
     with inject_faults(lab, *(Fault(context, "partition") for context in LOST)):
-        marked = run_with_short_window(lab, "failover", failover_names=list(LOST), failover_accept=RISKS, **MESH)
+        marked = run_with_short_window(lab, "failover", failover_names=list(LOST), kubeblocks_accept_once=RISKS, **MESH)
         assert marked.code == 0, marked.output
         restored = retry(
             lambda: run(

@@ -66,6 +66,6 @@ def test_failback_without_pods(lab: Lab) -> None:
     )
     assert refused.code != 0 and get_refusals(refused) == {WEAK_EVIDENCE}, refused.output
     assert refused.output.count(f"[{WEAK_EVIDENCE}]") >= 2
-    retry_until_unmarked(lambda: run_with_short_window(lab, "failback", failover_accept=[WEAK_EVIDENCE]))
+    retry_until_unmarked(lambda: run_with_short_window(lab, "failback", kubeblocks_accept_once=[WEAK_EVIDENCE]))
     assert have_marks(lab) and get_marks(lab) == {} and is_healthy(lab, ETCD) and is_healthy(lab, PLAIN)
     assert etcdctl(lab, "get", "before", "--consistency=s") == "before\nit\n"

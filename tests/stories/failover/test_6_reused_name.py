@@ -26,7 +26,6 @@ from helpers.playbooks import call_module, kubectl, make_contexts
 from helpers.waiting import wait_until
 from lab import faults
 from lab.build.images import PYTHON
-from lab.inventory import ACCEPTED
 from lab.settings import Lab
 
 MARKED = "k8s-2"
@@ -102,7 +101,7 @@ def test_reused_name_is_refused(lab: Lab) -> None:
 def returned(lab: Lab) -> None:
     """Create ``again/again`` again, and then reconnect k8s-2, which still has a member of the old database."""
     accept = [*TWO_DATA_PLANES, "mark.name_taken"]
-    site = run_with_short_window(lab, "site", **NEW_DATABASE, kubeblocks_accept=[*ACCEPTED, *accept])
+    site = run_with_short_window(lab, "site", **NEW_DATABASE, kubeblocks_accept_once=accept)
     assert site.code == 0, site.output
     etcdctl(lab, "k8s-1", "again-etcd-0", "put", "new", "data")
     faults.heal(lab, None, print)

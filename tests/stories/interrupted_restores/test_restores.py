@@ -30,7 +30,7 @@ FAULTS = {
 def lose_clusters(inventory: Path) -> None:
     """Cut off three of the four data planes, and mark them with ``failover``."""
     testbed.fail(*((context, "partition", "") for context in LOST))
-    run(inventory, "failover", failover_window=SHORT, failover_names=list(LOST), failover_accept=RISKS)
+    run(inventory, "failover", failover_window=SHORT, failover_names=list(LOST), kubeblocks_accept_once=RISKS)
 
 
 @pytest.mark.parametrize("fault", FAULTS)

@@ -34,7 +34,7 @@ def test_evicted_primary_is_reached_through_the_mesh(lab: Lab) -> None:
 
 
 def test_cilium_is_removed(lab: Lab) -> None:
-    variables = {"uninstall_level": "cilium", "uninstall_accept": "uninstall.no_network"}
+    variables = {"uninstall_level": "cilium", "kubeblocks_accept_once": "uninstall.no_network"}
     removed = run(
         lab, "playbooks/uninstall.yml", uninstall_databases="etcd/etcd,other/other,postgresql/db", **variables
     )

@@ -39,7 +39,7 @@ def take_back_one_by_one(lab: Lab, contexts: Sequence[str]) -> None:
     must report no paused keeper.
     """
     for context in contexts:
-        refuse(lab, "failback", failover_names=[context], failover_accept=RISKS, failover_members_timeout=10)
+        refuse(lab, "failback", failover_names=[context], kubeblocks_accept_once=RISKS, failover_members_timeout=10)
         succeed(lab, "repair", kubeblocks_database="etcd")
     succeed(lab, "site")
     assert "paused" not in succeed(lab, "status")
@@ -81,12 +81,12 @@ def test_members_that_were_given_up_return_without_pods(lab: Lab) -> None:
     stop_writers(lab)
     with without_keepers(lab, lost[0], "etcd"), without_keepers(lab, lost[1], "etcd"):
         with inject_faults(lab, *(faults.Fault(context, "partition") for context in lost)):
-            marked = run_with_short_window(lab, "failover", failover_names=lost, failover_accept=RISKS, **MESH)
+            marked = run_with_short_window(lab, "failover", failover_names=lost, kubeblocks_accept_once=RISKS, **MESH)
             assert marked.code == 0, marked.output
             succeed(lab, "restore", kubeblocks_database="etcd", restore_give_up=["etcd-etcd-1", "etcd-etcd-2"])
             run_in_member(lab, "k8s-1", "etcd-etcd-0", "etcdctl", "put", "after", "the restore")
             (risk, *_same) = re.findall(r"postgresql\.alone=[\w.-]+", refuse(lab, "restore", kubeblocks_database="db"))
-            succeed(lab, "restore", kubeblocks_database="db", restore_accept=risk)
+            succeed(lab, "restore", kubeblocks_database="db", kubeblocks_accept_once=risk)
         given_up = [list_members(context)[0] for context in lost]
         for pod in given_up:
             evict(lab, pod)
@@ -109,7 +109,7 @@ def test_pods_that_wait_for_a_node_do_not_start_after_a_restore(lab: Lab, tmp_pa
     given_up = [list_members(context)[0] for context in lost]
     variables = {"kubeblocks_database": "etcd", "restore_give_up": [pod.name for pod in given_up]}
     marked = run_with_short_window(
-        lab, "failover", failover_names=lost, failover_accept=RISKS, failover_purpose="maintenance", **MESH
+        lab, "failover", failover_names=lost, kubeblocks_accept_once=RISKS, failover_purpose="maintenance", **MESH
     )
     assert marked.code == 0, marked.output
     with cordoned(lab, lost[0]), cordoned(lab, lost[1]):

@@ -18,7 +18,6 @@ from helpers.postgresql import (
     move_leader,
 )
 from helpers.waiting import wait_until
-from lab.inventory import ACCEPTED
 from lab.settings import Lab
 
 
@@ -39,7 +38,7 @@ def test_etcd_is_deleted_and_created_again(lab: Lab) -> None:
     stopped = run(lab, SITE, "--tags", "etcd").output
     accept = re.findall(r"cluster\.name_taken=\w+", stopped)
     assert accept, stopped
-    succeed(lab, "site", kubeblocks_accept=[*ACCEPTED, *accept])
+    succeed(lab, "site", kubeblocks_accept_once=accept)
     await_writes(lab, MEMBERS)
     check_rows(lab)
 

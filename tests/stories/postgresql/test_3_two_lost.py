@@ -28,7 +28,7 @@ from lab.settings import Lab
 def test_two_clusters_are_lost_and_return(lab: Lab) -> None:
     lost = ["k8s-2", "k8s-3"]
     with inject_faults(lab, *(faults.Fault(context, "partition") for context in lost)):
-        marked = run_with_short_window(lab, "failover", failover_names=lost, failover_accept=RISKS, **MESH)
+        marked = run_with_short_window(lab, "failover", failover_names=lost, kubeblocks_accept_once=RISKS, **MESH)
         assert marked.code == 0, marked.output
         succeed(lab, "restore", kubeblocks_database="etcd", restore_give_up=["etcd-etcd-1", "etcd-etcd-2"])
         asked = wait_for(lambda: call_for(lab, "database_restore"), lambda result: "[postgresql.alone=" in str(result))
@@ -53,7 +53,7 @@ def test_two_volumes_are_lost_with_the_primary(lab: Lab) -> None:
         delete_volume(lab, context, "--grace-period=1")
     restore = partial(run, lab, "playbooks/restore.yml", kubeblocks_database="postgresql/db")
     refused = retry_until_output(restore, "[postgresql.alone=")
-    accepted = restore(restore_accept=re.findall(r"postgresql\.alone=[\w.-]+", refused.output)[0])
+    accepted = restore(kubeblocks_accept_once=re.findall(r"postgresql\.alone=[\w.-]+", refused.output)[0])
     assert refused.code != 0 and accepted.code == 0, accepted.output
     succeed(lab, "site", "--tags", "postgresql")
     assert await_leader(lab) == last and query(lab, last, "SELECT count(*) FROM kept") == "0"

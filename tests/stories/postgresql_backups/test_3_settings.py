@@ -39,7 +39,9 @@ def test_fewer_days_need_an_acceptance(lab: Lab) -> None:
     before = kubectl(lab, "control", *read_cluster)
     output = refuse(lab, "site", *ONLY_POSTGRESQL, backup_keep_days=1)
     (risk,) = {*re.findall(r"\[(postgresql\.fewer_days=\S+)\]", output)}
-    output = succeed(lab, "site", *ONLY_POSTGRESQL, "--check", "--diff", backup_keep_days=1, kubeblocks_accept=[risk])
+    output = succeed(
+        lab, "site", *ONLY_POSTGRESQL, "--check", "--diff", backup_keep_days=1, kubeblocks_accept_once=[risk]
+    )
     assert "postgresql/db: keep its backups for 1 day instead of" in output
     assert kubectl(lab, "control", *read_cluster) == before
 
@@ -47,7 +49,9 @@ def test_fewer_days_need_an_acceptance(lab: Lab) -> None:
 def test_another_store_needs_its_secret(lab: Lab, store: S3Store) -> None:
     moved: dict[str, Any] = {"backup_s3": {**store.options, "prefix": "next/", "secret": "default/missing"}}
     risks = re.findall(r"\[(postgresql\.other_store=\S+)\]", refuse(lab, "site", *ONLY_POSTGRESQL, **moved))
-    assert "it has no Secret default/missing" in refuse(lab, "site", *ONLY_POSTGRESQL, **moved, kubeblocks_accept=risks)
+    assert "it has no Secret default/missing" in refuse(
+        lab, "site", *ONLY_POSTGRESQL, **moved, kubeblocks_accept_once=risks
+    )
 
 
 def test_run_does_not_undo_a_later_one(lab: Lab, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -94,7 +98,7 @@ def test_other_credentials_and_another_key_need_no_restart(lab: Lab, tmp_path: P
     with other.serving(credentials=credentials):
         moved: dict[str, Any] = {**key, "backup_s3": {**other.options, "prefix": "next/"}}
         risks = re.findall(r"\[(postgresql\.other_store=\S+)\]", refuse(lab, "site", *ONLY_POSTGRESQL, **moved))
-        assert "next/ instead of" in succeed(lab, "site", *ONLY_POSTGRESQL, **moved, kubeblocks_accept=risks)
+        assert "next/ instead of" in succeed(lab, "site", *ONLY_POSTGRESQL, **moved, kubeblocks_accept_once=risks)
         wait_for(lambda: other.list_files("next/**/done/*"))
     assert list_containers() == before
 
@@ -102,7 +106,7 @@ def test_other_credentials_and_another_key_need_no_restart(lab: Lab, tmp_path: P
 def test_backups_only_end_with_an_acceptance(lab: Lab) -> None:
     output = refuse(lab, "site", *ONLY_POSTGRESQL, backup_s3={})
     (risk,) = {*re.findall(r"\[(postgresql\.no_backups=postgresql/db:\w+)\]", output)}
-    succeed(lab, "site", *ONLY_POSTGRESQL, backup_s3={}, kubeblocks_accept=[risk])
+    succeed(lab, "site", *ONLY_POSTGRESQL, backup_s3={}, kubeblocks_accept_once=[risk])
     for context in ("control", "k8s-1"):
         assert "db-store" not in kubectl(lab, context, "get", "secrets", "-n", NAMESPACE)
     check_rows(lab)

@@ -36,7 +36,6 @@ from helpers.playbooks import get_control_plane_uid, kubectl
 from helpers.postgresql import MEMBERS, await_writes, check_rows
 from helpers.postgresql_changes import kill_site, watching
 from lab.faults import Fault, fail
-from lab.inventory import ACCEPTED
 from lab.settings import Lab
 
 ROOT = trustme.CA()
@@ -57,7 +56,7 @@ def own_authorities(lab: Lab) -> None:
     with watching(lab):
         kill_site(lab, "etcd/etcd: restart", "etcd/etcd: restart", accept=risks, tag="etcd")
         kill_site(lab, "postgresql/db: renew its certificates", "let its programs load", accept=risks)
-        succeed(lab, "site", kubeblocks_accept=[*ACCEPTED, *risks])
+        succeed(lab, "site", kubeblocks_accept_once=risks)
 
 
 @pytest.mark.usefixtures("own_authorities")

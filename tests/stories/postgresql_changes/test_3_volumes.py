@@ -115,7 +115,9 @@ def test_broken_volume(lab: Lab) -> None:
     assert f"accept [{risk}]" in call_for(lab, "database_repair", new_volumes=pods)["msg"]
     assert read_uids(lab, "persistentvolumeclaims") == claims
     with watching(lab) as effect:
-        succeed(lab, "repair", kubeblocks_database="db", repair_new_volumes=MEMBERS[context], repair_accept=risk)
+        succeed(
+            lab, "repair", kubeblocks_database="db", repair_new_volumes=MEMBERS[context], kubeblocks_accept_once=risk
+        )
     assert {*dict(read_uids(lab, "persistentvolumeclaims").items() - claims.items())} == {context}
     assert effect.pooled == 0 and not call_for(lab, "database_repair", new_volumes=pods)["changed"]
 

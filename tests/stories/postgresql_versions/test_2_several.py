@@ -154,7 +154,7 @@ def test_protection_is_only_lifted_with_an_acceptance(lab: Lab) -> None:
     kubectl(lab, "control", "delete", *cluster, "--wait=false")
     assert "somebody has deleted its Cluster" in run(lab, SITE, *words).joined_output
     assert show_work_mem(lab, NAMESPACE, "orders") == "7MB"
-    assert "it is being deleted" in run(lab, SITE, *words, kubeblocks_accept=[risk]).joined_output
+    assert "it is being deleted" in run(lab, SITE, *words, kubeblocks_accept_once=[risk]).joined_output
     wait_for(lambda: kubectl(lab, "control", "get", *cluster, "--ignore-not-found"), lambda output: not output)
 
 

@@ -43,7 +43,7 @@ def summarize(report: dict[str, Any], *, infos: bool = False) -> set[tuple[str, 
     Findings with the severity ``info`` are left out unless ``infos`` is true.
     """
     return {
-        (finding["id"], finding["context"], finding["severity"])
+        (finding["id"], finding["subject"], finding["severity"])
         for finding in report["findings"]
         if infos or finding["severity"] != "info"
     }

@@ -9,6 +9,7 @@ from typing import Any
 import pytest
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.rules.services import make_client_services
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._findings.finding import Finding, Severity
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.exposure import (
     CLOUDS,
     INTERNAL,
@@ -30,7 +31,6 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._preflight
     check_other_load_balancers,
     check_pools,
 )
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._report import FAIL, INFO, WARN, Finding
 from helpers.findings import Summary, make_finding_test, summarize
 
 A, B = "k8s-1", "k8s-2"
@@ -80,19 +80,22 @@ CASES: dict[str, tuple[Callable[[], list[Finding]], Summary]] = {
     "load balancers: no clouds": (check_presets, []),
     "load balancers: shared by all members": (
         lambda: check_load_balancers("peers", ["ack"], INTERNAL, {ACK_ID: "lb-1"}),
-        [(SHARED, "peers", FAIL)],
+        [(SHARED, "peers", Severity.FAIL)],
     ),
     "load balancers: shared, but only one member": (
         lambda: check_load_balancers("clients", ["ack"], INTERNAL, {ACK_ID: "lb-1"}, several=False),
         [],
     ),
-    "load balancers: on the internet": (lambda: check_presets("gke", scope=INTERNET), [(PLAIN, "peers", FAIL)]),
+    "load balancers: on the internet": (
+        lambda: check_presets("gke", scope=INTERNET),
+        [(PLAIN, "peers", Severity.FAIL)],
+    ),
     "load balancers: accepted": (lambda: check_presets("gke", scope=INTERNET, accepted=(PLAIN,)), []),
     "load balancers: another finding accepted": (
         lambda: check_presets("gke", scope=INTERNET, accepted=(SHARED,)),
-        [(PLAIN, "peers", FAIL)],
+        [(PLAIN, "peers", Severity.FAIL)],
     ),
-    "load balancers: vke without a subnet": (lambda: check_presets("vke"), [(SUBNET, "peers", FAIL)]),
+    "load balancers: vke without a subnet": (lambda: check_presets("vke"), [(SUBNET, "peers", Severity.FAIL)]),
     "load balancers: vke with a subnet": (lambda: check_load_balancers("p", ["vke"], INTERNAL, {VKE_SUBNET: "s"}), []),
     "load balancers: a subnet without vke": (
         lambda: check_load_balancers("p", ["ack"], INTERNAL, {VKE_SUBNET: "s"}),
@@ -100,12 +103,15 @@ CASES: dict[str, tuple[Callable[[], list[Finding]], Summary]] = {
     ),
     "clouds: named": (lambda: check_nodes_cloud("aws", "aws"), []),
     "clouds: not in a cloud": (lambda: check_nodes_cloud(""), []),
-    "clouds: not named": (lambda: check_nodes_cloud("gce"), [(OTHER_CLOUD, A, FAIL)]),
-    "clouds: another one is named": (lambda: check_nodes_cloud("azure", "aws", "gke"), [(OTHER_CLOUD, A, FAIL)]),
-    "clouds: without a preset": (lambda: check_nodes_cloud("hcloud", "aws"), [(OTHER_CLOUD, A, FAIL)]),
-    "clouds: instances of Alibaba": (lambda: check_nodes_cloud("cn-hangzhou.i-x"), [(OTHER_CLOUD, A, FAIL)]),
+    "clouds: not named": (lambda: check_nodes_cloud("gce"), [(OTHER_CLOUD, A, Severity.FAIL)]),
+    "clouds: another one is named": (
+        lambda: check_nodes_cloud("azure", "aws", "gke"),
+        [(OTHER_CLOUD, A, Severity.FAIL)],
+    ),
+    "clouds: without a preset": (lambda: check_nodes_cloud("hcloud", "aws"), [(OTHER_CLOUD, A, Severity.FAIL)]),
+    "clouds: instances of Alibaba": (lambda: check_nodes_cloud("cn-hangzhou.i-x"), [(OTHER_CLOUD, A, Severity.FAIL)]),
     "clouds: instances of Alibaba, named": (lambda: check_nodes_cloud("cn-hangzhou.i-x", "ack"), []),
-    "clouds: unknown": (lambda: check_nodes_cloud("vultr", "aws"), [(OTHER_CLOUD, A, FAIL)]),
+    "clouds: unknown": (lambda: check_nodes_cloud("vultr", "aws"), [(OTHER_CLOUD, A, Severity.FAIL)]),
     "clouds: own machines": (lambda: check_nodes_cloud("vsphere"), []),
     "clouds: on the internet": (lambda: check_nodes_cloud("gce", scope=INTERNET), []),
     "clouds: own annotation": (lambda: check_nodes_cloud("gce", annotations={"a/type": "Internal"}), []),
@@ -115,47 +121,53 @@ CASES: dict[str, tuple[Callable[[], list[Finding]], Summary]] = {
     ),
     "clouds: Hetzner, private targets": (
         lambda: check_nodes_cloud("hcloud", annotations={f"{HETZNER}/use-private-ip": "true"}),
-        [(OTHER_CLOUD, A, FAIL)],
+        [(OTHER_CLOUD, A, Severity.FAIL)],
     ),
     "clouds: an annotation for something else": (
         lambda: check_nodes_cloud("gce", annotations={"a/internal": "false", "b": "c"}),
-        [(OTHER_CLOUD, A, FAIL)],
+        [(OTHER_CLOUD, A, Severity.FAIL)],
     ),
     "MetalLB: none": (lambda: check_metallb(A, ["x"], {"metallb_namespaces": [], "strict_arp": True}), []),
     "MetalLB: installed before": (
         lambda: check_metallb(A, ["x"], {"metallb_namespaces": ["metallb-system"]}),
-        [(OTHER_METALLB, A, FAIL)],
+        [(OTHER_METALLB, A, Severity.FAIL)],
     ),
-    "MetalLB: kube-proxy answers ARP": (lambda: check_metallb(A, ["x"], {"strict_arp": False}), [(ARP, A, WARN)]),
+    "MetalLB: kube-proxy answers ARP": (
+        lambda: check_metallb(A, ["x"], {"strict_arp": False}),
+        [(ARP, A, Severity.WARN)],
+    ),
     "MetalLB: not requested": (lambda: check_metallb(A, [], {"metallb_namespaces": ["x"], "strict_arp": False}), []),
     "client port: internal": (lambda: check_client_port(INTERNAL), []),
     "client port: on the internet": (
         lambda: check_client_port(INTERNET),
-        [("exposure.client_port_internet", "peers", INFO)],
+        [("exposure.client_port_internet", "peers", Severity.INFO)],
     ),
     "pools: separate": (lambda: check_ranges("10.9.0.0/28", other=("10.9.0.16-10.9.0.31",)), []),
     "pools: none": (check_ranges, []),
-    "pools: not a range": (lambda: check_ranges("ten"), [(SYNTAX, A, FAIL)]),
-    "pools: reversed": (lambda: check_ranges("10.9.0.9-10.9.0.1"), [(SYNTAX, A, FAIL)]),
-    "pools: IPv4 and IPv6 in one range": (lambda: check_ranges("10.9.0.9-fd00::1"), [(SYNTAX, A, FAIL)]),
-    "pools: too many parts": (lambda: check_ranges("10.9.0.1-10.9.0.2-10.9.0.3"), [(SYNTAX, A, FAIL)]),
+    "pools: not a range": (lambda: check_ranges("ten"), [(SYNTAX, A, Severity.FAIL)]),
+    "pools: reversed": (lambda: check_ranges("10.9.0.9-10.9.0.1"), [(SYNTAX, A, Severity.FAIL)]),
+    "pools: IPv4 and IPv6 in one range": (lambda: check_ranges("10.9.0.9-fd00::1"), [(SYNTAX, A, Severity.FAIL)]),
+    "pools: too many parts": (lambda: check_ranges("10.9.0.1-10.9.0.2-10.9.0.3"), [(SYNTAX, A, Severity.FAIL)]),
     "pools: overlap in two contexts": (
         lambda: check_ranges("10.9.0.0/24", other=("10.9.0.255-10.9.1.9",)),
-        [(OVERLAP, B, FAIL)],
+        [(OVERLAP, B, Severity.FAIL)],
     ),
-    "pools: overlap in one context": (lambda: check_ranges("10.9.0.0/24", "10.9.0.7-10.9.0.7"), [(OVERLAP, A, FAIL)]),
+    "pools: overlap in one context": (
+        lambda: check_ranges("10.9.0.0/24", "10.9.0.7-10.9.0.7"),
+        [(OVERLAP, A, Severity.FAIL)],
+    ),
     "pools: adjacent": (lambda: check_ranges("10.9.0.0-10.9.0.7", "10.9.0.8-10.9.0.15"), []),
     "pools: in the pod network of another cluster": (
         lambda: check_ranges("10.9.0.0/24", pod_networks=["10.9.0.0/16"]),
-        [(NETWORK, A, FAIL)],
+        [(NETWORK, A, Severity.FAIL)],
     ),
     "pools: contains a service network": (
         lambda: check_ranges("10.0.0.0/8", service_networks=["10.9.0.0/16"]),
-        [(NETWORK, A, FAIL)],
+        [(NETWORK, A, Severity.FAIL)],
     ),
     "pools: contains a node": (
         lambda: check_ranges("10.9.0.0/24", node_addresses=["10.9.0.255"]),
-        [(NETWORK, A, FAIL)],
+        [(NETWORK, A, Severity.FAIL)],
     ),
     "pools: next to a node": (lambda: check_ranges("10.9.0.0/24", node_addresses=["10.9.1.0"]), []),
     "pools: next to a pod network": (lambda: check_ranges("10.9.0.0/24", pod_networks=["10.9.1.0/24"]), []),
@@ -165,7 +177,7 @@ CASES: dict[str, tuple[Callable[[], list[Finding]], Summary]] = {
     ),
     "pools: in a pod and a service network": (
         lambda: check_ranges("10.9.0.0/24", pod_networks=["10.9.0.0/16"], service_networks=["10.9.0.0/25"]),
-        [(NETWORK, A, FAIL)] * 2,
+        [(NETWORK, A, Severity.FAIL)] * 2,
     ),
     "class: set, load balancers only for clients": (
         lambda: check_load_balancer_class({A: ["x"]}, "mesh", "metallb"),
@@ -175,13 +187,16 @@ CASES: dict[str, tuple[Callable[[], list[Finding]], Summary]] = {
     "class: none": (lambda: check_load_balancer_class({A: ["x"]}, "load_balancer", ""), []),
     "class: set, load balancers for peers": (
         lambda: check_load_balancer_class({A: [], B: ["x"]}, "load_balancer", "metallb"),
-        [("load_balancer.class_of_peers", "peers", FAIL)],
+        [("load_balancer.class_of_peers", "peers", Severity.FAIL)],
     ),
     "controllers: none": (check_controllers, []),
     "controllers: unknown provider": (lambda: check_controllers(cloud="kind"), []),
-    "controllers: a cloud": (lambda: check_controllers(cloud="aws"), [(OTHER_CONTROLLER, A, FAIL)]),
-    "controllers: Cilium": (lambda: check_controllers(cilium=("blue",)), [(OTHER_CONTROLLER, A, FAIL)]),
-    "controllers: both": (lambda: check_controllers(cloud="gce", cilium=("blue",)), [(OTHER_CONTROLLER, A, FAIL)] * 2),
+    "controllers: a cloud": (lambda: check_controllers(cloud="aws"), [(OTHER_CONTROLLER, A, Severity.FAIL)]),
+    "controllers: Cilium": (lambda: check_controllers(cilium=("blue",)), [(OTHER_CONTROLLER, A, Severity.FAIL)]),
+    "controllers: both": (
+        lambda: check_controllers(cloud="gce", cilium=("blue",)),
+        [(OTHER_CONTROLLER, A, Severity.FAIL)] * 2,
+    ),
     "controllers: load_balancer_class is set": (
         lambda: check_controllers(cloud="aws", load_balancer_class="metallb"),
         [],
@@ -196,7 +211,7 @@ test_findings = make_finding_test(CASES)
 @pytest.mark.parametrize("key", sorted(SHARING_ANNOTATIONS))
 def test_annotations_that_share_a_load_balancer_are_refused(key: str) -> None:
     findings = check_load_balancers("peers", [], INTERNAL, {key: "x"})
-    assert summarize(findings) == [(SHARED, "peers", FAIL)]
+    assert summarize(findings) == [(SHARED, "peers", Severity.FAIL)]
     assert key in findings[0].message
 
 

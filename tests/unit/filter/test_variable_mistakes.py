@@ -15,8 +15,8 @@ import pytest
 import yaml
 
 from ansible_collections.kubeblocks.multicluster.plugins.filter.variable_mistakes import read_options
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._findings.finding import Severity
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules import variables
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._report import FAIL, WARN
 from helpers.playbooks import ROOT, make_environment
 
 TYPOS = {
@@ -45,7 +45,7 @@ def check(name: str) -> list[str]:
 
 @pytest.mark.parametrize("name", TYPOS)
 def test_typo(name: str) -> None:
-    assert check(name) == [FAIL, FAIL, WARN]
+    assert check(name) == [Severity.FAIL, Severity.FAIL, Severity.WARN]
     assert f"nearest one is {TYPOS[name]}." in str(
         variables.check_name(name, read_options(), is_given=True, is_strict=True)
     )
@@ -53,7 +53,7 @@ def test_typo(name: str) -> None:
 
 @pytest.mark.parametrize("name", [*OF_OTHER_ROLES, "postgres_version", "restor_target_time", "failure_domian"])
 def test_name_that_may_be_of_another_role(name: str) -> None:
-    assert check(name) == [FAIL, WARN, WARN]
+    assert check(name) == [Severity.FAIL, Severity.WARN, Severity.WARN]
 
 
 def test_names_that_are_known_or_have_nothing_to_do_with_ours() -> None:

@@ -10,8 +10,9 @@ import re
 from collections.abc import Iterable, Mapping
 from typing import Any
 
+from ..._findings.finding import Finding
 from ..._kube.versions import parse_version
-from ..._report import FatalFinding, Finding, shorten_list
+from ..._report import shorten_list
 from .config import NODE_PORT, TUNNEL, MeshConfig, select_members
 from .versions import MINORS, parse_release_minor
 
@@ -47,7 +48,7 @@ def check_cas(
     """
     present = {context: entry for context, entry in cas.items() if entry}
     findings: list[Finding] = [
-        FatalFinding(
+        Finding(
             "mesh.ca",
             context,
             f"its Secret cilium-ca is invalid: {entry['problem']}",
@@ -70,7 +71,7 @@ def check_cas(
             remediation = (
                 "Copy the same Secret cilium-ca to every cluster. Where it is in use, rotate the CA with tls.caBundle"
             )
-            findings.append(FatalFinding("mesh.ca_differs", context, message, impact, remediation))
+            findings.append(Finding("mesh.ca_differs", context, message, impact, remediation))
     days = (
         leaf_days
         if leaf_days is not None

@@ -14,7 +14,7 @@ from dataclasses import dataclass
 from itertools import combinations
 from typing import Any
 
-from ..._report import FAIL, WARN, FatalFinding, Finding
+from ..._findings.finding import Finding, Severity
 from .versions import DEFAULT_VERSION, MINORS, parse_release_minor
 
 NODE_PORT, LOAD_BALANCER = "NodePort", "LoadBalancer"
@@ -92,7 +92,7 @@ def _check_name(config: MeshConfig) -> list[Finding]:
         "name 'default'"
     )
     return [
-        FatalFinding(
+        Finding(
             "mesh.name",
             config.context,
             f"its name in the mesh is {name!r} ({problem})",
@@ -114,7 +114,7 @@ def _check_id(config: MeshConfig) -> list[Finding]:
     impact = "it is part of every Pod's identity, and Cilium's agents do not start with an invalid ID"
     message = f"its ID in the mesh is {config.id}"
     return [
-        FatalFinding(
+        Finding(
             "mesh.id",
             config.context,
             message,
@@ -133,9 +133,7 @@ def _check_max_clusters(config: MeshConfig) -> list[Finding]:
         "Cilium supports only 255 and 511, and it can never be changed",
     )
     return [
-        FatalFinding(
-            "mesh.max_clusters", config.context, message, impact, "Set it to 255, unless there are more clusters"
-        )
+        Finding("mesh.max_clusters", config.context, message, impact, "Set it to 255, unless there are more clusters")
     ]
 
 
@@ -147,9 +145,7 @@ def _check_version(config: MeshConfig) -> list[Finding]:
     impact = f"this collection supports {known}, and the version must be complete and without a v"
     message = f"cluster_mesh_version is {config.version!r}"
     return [
-        FatalFinding(
-            "mesh.version", config.context, message, impact, "Set it to a release of one of these minor versions"
-        )
+        Finding("mesh.version", config.context, message, impact, "Set it to a release of one of these minor versions")
     ]
 
 
@@ -158,7 +154,7 @@ def _check_pod_cidrs(config: MeshConfig) -> list[Finding]:
     if not config.pod_cidrs:
         impact = "Cilium's default, 10.0.0.0/8, would be the same in every cluster"
         return [
-            FatalFinding(
+            Finding(
                 "mesh.pod_cidr",
                 config.context,
                 "it has no networks for Pods",
@@ -173,7 +169,7 @@ def _check_pod_cidrs(config: MeshConfig) -> list[Finding]:
         except ValueError as problem:
             message, impact = f"{text!r} is not a valid IPv4 network ({problem})", "Pods get their addresses from it"
             findings.append(
-                FatalFinding("mesh.pod_cidr", config.context, message, impact, _suggest_option("pod_cidrs", "networks"))
+                Finding("mesh.pod_cidr", config.context, message, impact, _suggest_option("pod_cidrs", "networks"))
             )
     return findings
 
@@ -236,7 +232,7 @@ def _check_endpoints(config: MeshConfig) -> list[Finding]:
         return []
     impact = "the other clusters need its address before the load balancer exists"
     remediation = "Set cluster_mesh_endpoints to the address or name that the load balancer will have"
-    return [FatalFinding("mesh.endpoints", config.context, "its mesh API has no address yet", impact, remediation)]
+    return [Finding("mesh.endpoints", config.context, "its mesh API has no address yet", impact, remediation)]
 
 
 def _check_api_server(config: MeshConfig) -> list[Finding]:
@@ -283,14 +279,14 @@ def _check_duplicates(members: Sequence[MeshConfig]) -> list[Finding]:
         if one.cluster == other.cluster:
             message, remediation = f"{both} have the name {other.cluster!r}", "Change cluster_mesh_name of one"
             findings.append(
-                FatalFinding(
+                Finding(
                     "mesh.name_duplicate", other.context, message, "the mesh identifies clusters by name", remediation
                 )
             )
         if one.id == other.id:
             message, remediation = f"{both} have the ID {other.id}", "Change cluster_mesh_id of one"
             impact = "their Pods would have the same identities, and both clusters would reject each other"
-            findings.append(FatalFinding("mesh.id_duplicate", other.context, message, impact, remediation))
+            findings.append(Finding("mesh.id_duplicate", other.context, message, impact, remediation))
     return findings
 
 
@@ -331,7 +327,7 @@ def _check_datapaths(members: Sequence[MeshConfig]) -> list[Finding]:
 def _check_equal_max_clusters(members: Sequence[MeshConfig]) -> list[Finding]:
     """Return a finding for each cluster whose maximum number of clusters differs from that of the first cluster."""
     return [
-        FatalFinding(
+        Finding(
             "mesh.max_clusters",
             config.context,
             (
@@ -365,7 +361,7 @@ def _check_version_skew(members: Sequence[MeshConfig]) -> list[Finding]:
             message,
             impact,
             "Set cluster_mesh_version to the same minor version",
-            FAIL if apart > 1 else WARN,
+            Severity.FAIL if apart > 1 else Severity.WARN,
         )
     ]
 

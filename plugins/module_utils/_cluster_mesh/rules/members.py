@@ -10,8 +10,9 @@ import ipaddress
 from collections.abc import Iterable, Mapping
 from typing import Any
 
+from ..._findings.finding import Finding, Severity
 from ..._kube.networks import parse_networks
-from ..._report import WARN, FatalFinding, Finding, shorten_list
+from ..._report import shorten_list
 from .config import NODE_PORT, MeshConfig, Network, parse_cidrs, select_members
 
 
@@ -70,18 +71,18 @@ def check_nodes(configs: Iterable[MeshConfig], clusters: Mapping[str, Mapping[st
             )
         if count == 0:
             impact = "the other clusters need the addresses of its nodes"
-            findings.append(FatalFinding("mesh.nodes", config.context, "it has no node", impact, "Add a node"))
+            findings.append(Finding("mesh.nodes", config.context, "it has no node", impact, "Add a node"))
         if count > 1 and config.service_type == NODE_PORT and len(config.endpoints) == 1:
             message = f"the other clusters reach its mesh API only at {config.endpoints[0]}, but it has {count} nodes"
             remediation = "Add more addresses to cluster_mesh_endpoints, or leave it empty to use all nodes"
             findings.append(
-                FatalFinding(
+                Finding(
                     "mesh.endpoints",
                     config.context,
                     message,
                     "if that node fails, the mesh connection is lost",
                     remediation,
-                    WARN,
+                    Severity.WARN,
                 )
             )
     return findings

@@ -7,10 +7,10 @@ import secrets
 from collections.abc import Collection, Sequence
 from typing import Any
 
+from ..._findings.finding import Finding
 from ..._kube.errors import ApiError, ModuleError
 from ..._kube.wait import wait_until
 from ..._kubeblocks.restores import Restore, get_finished, is_interrupted, read_restore, write_restore
-from ..._report import Finding
 from ..._run import get_author, get_timestamp
 from ..etcdctl import MemberPod
 from ..repair.given_up import set_old_data_aside

@@ -12,8 +12,8 @@ from collections.abc import Mapping, Sequence
 from itertools import combinations
 from typing import Any
 
+from ..._findings.finding import Finding, Severity
 from ..._kubeblocks.rules.quorum import get_failure_domain, quorum
-from ..._report import INFO, FatalFinding, Finding
 
 _MIN_DOMAINS = 3  # fewer always have one whose loss stops all writes
 MAX_REPLICAS = 9  # more voters slow down every write without a useful gain in fault tolerance
@@ -152,7 +152,7 @@ def check_replicas(replicas: int) -> list[Finding]:
     if 1 <= replicas <= MAX_REPLICAS:
         return []
     return [
-        FatalFinding(
+        Finding(
             "placement.replicas",
             "placement",
             f"etcd_replicas is {replicas}",
@@ -180,7 +180,7 @@ def check_failure_domains(
                 message,
                 "the loss of any one failure domain does not stop writes",
                 "Nothing to do",
-                severity=INFO,
+                severity=Severity.INFO,
             )
         ]
     has_few_domains = len({domains.get(context, context) for context in placement}) < _MIN_DOMAINS

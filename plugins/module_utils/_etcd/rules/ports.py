@@ -8,16 +8,16 @@ collection does itself, and goes on if it cannot move the leader before a restar
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from dataclasses import replace
 from itertools import product
 from typing import Any
 
+from ..._findings.finding import Finding
 from ..._kube.lines import CURRENT, Line
 from ..._kube.network_policies import API_VERSION, KIND, Policy, has_port, select_isolating
 from ..._kube.ownership import OWN_LABELS
 from ..._kubeblocks.rules.database import Database
 from ..._kubeblocks.rules.services import DATABASE_LABEL
-from ..._report import Finding, make_line, shorten_list
+from ..._report import make_line, shorten_list
 from .services import CLIENT_PORT, PEER_PORT
 
 AGENT_PORT = 3501  # the one of Line.agent_ports that is the same in each release series
@@ -135,11 +135,3 @@ def check_result(context: str, result: str) -> list[Finding]:
     message = "no other Pod has confirmed that the agent of KubeBlocks is closed"
     cure = f"Let a Pod with kubeblocks_bash_image start beside the members, and reach their port {PEER_PORT}"
     return [Finding("network_policy.unchecked", context, message, _IMPACT, cure if result else "Run site")]
-
-
-def join_findings(findings: Sequence[Finding]) -> list[Finding]:
-    """Merge the findings that differ only in their context into one finding that names all these contexts."""
-    contexts: dict[Finding, list[str]] = {}
-    for finding in findings:
-        contexts.setdefault(replace(finding, context=""), []).append(finding.context)
-    return [replace(finding, context=", ".join(names)) for finding, names in contexts.items()]

@@ -12,6 +12,7 @@ from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
+from ..._findings.finding import Finding
 from ..._health.rules.verdict import ALIVE, DATA_DOWN, UNKNOWN
 from ..._kubeblocks.rules.context_record import (
     ContextIdentity,
@@ -20,7 +21,7 @@ from ..._kubeblocks.rules.context_record import (
     find_identity_doubt,
 )
 from ..._kubeblocks.rules.quorum import LOST, NO_SPARE
-from ..._report import FatalFinding, Finding, shorten_list
+from ..._report import shorten_list
 from .other_contexts import OTHER_UNREACHABLE, UNREACHABLE, check_other_contexts
 
 # The ids of refusals that nobody may accept.
@@ -135,8 +136,8 @@ def check_mark(marked_after: Sequence[str], facts: MarkFacts, purpose: str = FAI
 
 
 def find_unknown_risks(accepted: Iterable[str]) -> list[str]:
-    """Return the accepted ids that are not risks of a failover, so that accepting them would have no effect."""
-    return [risk for risk in accepted if risk not in RISKS]
+    """Return the accepted ids of ``failover`` and ``failback`` that are no risks, so that they would have no effect."""
+    return [risk for risk in accepted if risk.startswith(("failover.", "failback.")) and risk not in RISKS]
 
 
 def _get_change(marked_after: Sequence[str], facts: MarkFacts) -> _Change:
@@ -158,7 +159,7 @@ def _check_names(marked_after: Sequence[str], change: _Change, facts: MarkFacts)
     looked_up = [*facts.operator_contexts, *facts.marked] if change.to_mark else []
     names = dict.fromkeys([*looked_up, *change.known, *marked_after])
     unknown = [
-        FatalFinding(
+        Finding(
             UNKNOWN_CONTEXT,
             context,
             f"the operator does not have this context (it has {', '.join(facts.operator_contexts) or 'none'})",
@@ -169,7 +170,7 @@ def _check_names(marked_after: Sequence[str], change: _Change, facts: MarkFacts)
         if context not in facts.operator_contexts
     ]
     without_entry = [
-        FatalFinding(
+        Finding(
             UNKNOWN_CONTEXT,
             context,
             "the operator's kubeconfig has no entry for this context",
@@ -195,7 +196,7 @@ def _check_control_plane(facts: MarkFacts) -> list[Finding]:
         else "it is unknown which cluster this is"
     )
     return [
-        FatalFinding(
+        Finding(
             IDENTITY,
             facts.control,
             message,
@@ -213,7 +214,7 @@ def _check_identities(change: _Change, facts: MarkFacts) -> list[Finding]:
     for context in change.to_mark or change.known:
         identity = facts.get_identity(context)
         if doubt := find_identity_doubt(identity.recorded, identity.observed, control):
-            findings.append(FatalFinding(IDENTITY, context, *doubt))
+            findings.append(Finding(IDENTITY, context, *doubt))
         elif doubt := find_address_doubt(identity, facts.identities, facts.public_cas):
             findings.append(Finding(OTHER_ADDRESS, context, *doubt))
     return findings
@@ -229,8 +230,8 @@ def _check_duplicates(facts: MarkFacts) -> list[Finding]:
     )
     order = list(names)
     return [
-        FatalFinding(CONTEXT_DUPLICATE, finding.context, finding.message, finding.impact, finding.remediation)
-        for finding in sorted(findings, key=lambda finding: order.index(finding.context))
+        Finding(CONTEXT_DUPLICATE, finding.subject, finding.message, finding.impact, finding.remediation)
+        for finding in sorted(findings, key=lambda finding: order.index(finding.subject))
     ]
 
 
@@ -241,7 +242,7 @@ def _check_majority(change: _Change, facts: MarkFacts) -> list[Finding]:
         return []
     if not remaining:
         return [
-            FatalFinding(
+            Finding(
                 NO_DATA_PLANE_LEFT,
                 facts.control,
                 f"no data plane would be left: {', '.join(facts.operator_contexts)} would all be marked",
@@ -274,7 +275,7 @@ def _check_verdicts(change: _Change, facts: MarkFacts, purpose: str) -> list[Fin
     accepted_verdicts = (*UNREACHABLE, ALIVE, DATA_DOWN) if purpose == MAINTENANCE else UNREACHABLE
     verdicts = {context: facts.verdicts.get(context, UNKNOWN) for context in change.to_mark}
     return [
-        FatalFinding(NOT_DEAD, context, *_NOT_DEAD_MESSAGES[verdict])
+        Finding(NOT_DEAD, context, *_NOT_DEAD_MESSAGES[verdict])
         if verdict in _NOT_DEAD_MESSAGES
         else _refuse_weak_evidence(context, verdict, has_control_plane_view=facts.has_control_plane_view)
         for context, verdict in verdicts.items()
@@ -287,7 +288,7 @@ def _refuse_weak_evidence(context: str, verdict: str, *, has_control_plane_view:
 
     The user can only accept that refusal if a Pod of the control plane was queried.
     """
-    return (Finding if has_control_plane_view else FatalFinding)(
+    return Finding(
         WEAK_EVIDENCE if has_control_plane_view else NOT_DEAD,
         context,
         f"its verdict is {verdict}, so it may not be dead"
@@ -358,7 +359,7 @@ def _check_operations(change: _Change, facts: MarkFacts) -> list[Finding]:
 
     def refusal(database: AffectedDatabase, contexts: Sequence[str]) -> Finding:
         is_endless = all(facts.verdicts.get(context) in UNREACHABLE for context in contexts)
-        return (Finding if is_endless else FatalFinding)(
+        return Finding(
             STUCK_OPERATION if is_endless else OPERATION_IN_PROGRESS,
             contexts[0],
             (
@@ -385,7 +386,7 @@ def _check_release(facts: MarkFacts) -> list[Finding]:
     if not facts.release_problem:
         return []
     return [
-        FatalFinding(
+        Finding(
             RELEASE_DIFFERS,
             facts.control,
             f"more would change than the list of marked contexts ({facts.release_problem.rstrip('.')})",

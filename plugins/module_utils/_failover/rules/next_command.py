@@ -6,24 +6,14 @@ The functions are pure.
 
 from __future__ import annotations
 
-import json
-import shlex
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from ..._report import Finding
+from ..._findings import catalog
+from ..._findings.commands import Command
+from ..._findings.finding import Finding
 from .mark import FAILURE
 from .unmark import REPORT
-
-# Options that people set for one run, with their defaults.
-_OPTIONS: dict[str, Any] = {
-    "names": [],
-    "purpose": FAILURE,
-    "reason": "",
-    "orphans": REPORT,
-    "delete_claims": [],
-    "accept": [],
-}
 
 
 def suggest_command(params: Mapping[str, Any], refusals: Sequence[Finding], *, is_check: bool) -> list[str]:
@@ -32,11 +22,19 @@ def suggest_command(params: Mapping[str, Any], refusals: Sequence[Finding], *, i
     ``params`` are the options of the module ``context_mark``. The command accepts the refusals only if all of them are
     risks, so that nothing is accepted while something must be repaired. ``is_check`` adds ``--check``.
     """
-    is_acceptable = all(each.acceptable for each in refusals)
-    accept = [*params["accept"], *(each.id for each in refusals if is_acceptable)]
-    options = {**params, "accept": list(dict.fromkeys(accept))}
-    variables = {f"failover_{name}": options[name] for name, default in _OPTIONS.items() if options[name] != default}
-    words = [f"kubeblocks.multicluster.{'failover' if params['state'] == 'marked' else 'failback'}"]
-    words += (["--check"] if is_check else []) + (["-e", json.dumps(variables)] if variables else [])
-    sentence = "If you have checked these risks and accept them, run:" if is_acceptable else "When that is done, run:"
-    return [sentence, f"{params['command']} {shlex.join(words)}"]
+    accepted = [each for each in params["accept"] if catalog.get_acceptance(each) == catalog.ONCE]
+    advice = "When that is done, run:"
+    if all(each.acceptable for each in refusals):
+        accepted += [each.id for each in refusals]
+        advice = "If you have checked these risks and accept them, run:"
+    variables = {
+        "failover_names": ",".join(params["names"]),
+        "failover_purpose": "" if params["purpose"] == FAILURE else params["purpose"],
+        "failover_reason": params["reason"],
+        "failover_orphans": "" if params["orphans"] == REPORT else params["orphans"],
+        "failover_delete_claims": ",".join(params["delete_claims"]),
+        "kubeblocks_accept_once": ",".join(dict.fromkeys(accepted)),
+    }
+    playbook = "failover" if params["state"] == "marked" else "failback"
+    command = Command(playbook, {name: value for name, value in variables.items() if value}, is_check)
+    return [advice, f"{params['command']} kubeblocks.multicluster.{command}"]

@@ -8,8 +8,8 @@ from __future__ import annotations
 
 from collections.abc import Collection, Mapping
 
+from ..._findings.finding import Finding
 from ..._health.rules.verdict import API_DOWN, DEAD
-from ..._report import Finding
 
 OTHER_UNREACHABLE = "failover.other_unreachable"  # a risk, which users can accept
 UNREACHABLE = (DEAD, API_DOWN)  # the operator does not start while such a context is not marked

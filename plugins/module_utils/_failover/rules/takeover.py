@@ -147,5 +147,5 @@ def choose_copy(
     doubt = "that most of its data planes do not have" if is_trusted else "outside of kubeblocks_database_namespaces"
     return None, (
         f"its Cluster is not created from a copy {doubt}, because somebody could have "
-        f"written it there. Check the copies, and add the right one to kubeblocks_accept:{lines}"
+        f"written it there. Check the copies, and add the right one to kubeblocks_accept_once:{lines}"
     )

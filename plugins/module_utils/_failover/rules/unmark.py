@@ -13,10 +13,10 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from ..._context_names import RECORD_CONFIG_MAP
+from ..._findings.finding import Finding
 from ..._health.rules.verdict import ALIVE, DATA_DOWN, UNKNOWN
 from ..._kubeblocks.rules.context_record import ContextIdentity
 from ..._kubeblocks.rules.quorum import quorum
-from ..._report import FatalFinding, Finding
 from .mark import WEAK_EVIDENCE
 from .other_contexts import check_other_contexts
 
@@ -211,13 +211,11 @@ def _check_verdict(context: str, returning: ReturningContext) -> list[Finding]:
         impact = "if the mark is removed too early, the operator restarts and cannot reach the cluster"
         message = "it responds, but not for long enough" if answers else f"its verdict is {returning.verdict}"
         findings.append(
-            FatalFinding(
-                NOT_ALIVE, context, message, impact, "Wait until it has been ALIVE for a while, then run again"
-            )
+            Finding(NOT_ALIVE, context, message, impact, "Wait until it has been ALIVE for a while, then run again")
         )
     if not returning.has_control_plane_view:
         findings.append(
-            FatalFinding(
+            Finding(
                 NOT_ALIVE,
                 context,
                 "no Pod of the control plane has reached it",
@@ -237,7 +235,7 @@ def _check_identity(context: str, returning: ReturningContext) -> list[Finding]:
         return []
     if recorded_uid and observed_uid:
         return [
-            FatalFinding(
+            Finding(
                 IDENTITY,
                 context,
                 (
@@ -250,7 +248,7 @@ def _check_identity(context: str, returning: ReturningContext) -> list[Finding]:
             )
         ]
     return [
-        FatalFinding(
+        Finding(
             IDENTITY,
             context,
             "this context was never recorded" if not recorded_uid else "the UID of the cluster cannot be read",
@@ -265,7 +263,7 @@ def _check_credential(context: str, returning: ReturningContext) -> list[Finding
     findings: list[Finding] = []
     if returning.credential_problem:
         findings.append(
-            FatalFinding(
+            Finding(
                 CREDENTIAL_PROBLEM,
                 context,
                 f"the operator's credential does not work there ({returning.credential_problem.rstrip('.')})",
@@ -276,7 +274,7 @@ def _check_credential(context: str, returning: ReturningContext) -> list[Finding
     recorded, observed = returning.identity.recorded, returning.identity.observed
     if recorded and observed and observed["ca_hash"] != recorded["ca_hash"]:
         findings.append(
-            FatalFinding(
+            Finding(
                 CREDENTIAL_PROBLEM,
                 context,
                 "its CA has changed since it was recorded",
@@ -292,7 +290,7 @@ def _check_reported_orphans(context: str, returning: ReturningContext) -> list[F
     if not returning.orphans:
         return []
     return [
-        FatalFinding(
+        Finding(
             ORPHANS,
             context,
             f"it has orphans, which no longer exist in the control plane: {', '.join(returning.orphans)}",
@@ -310,7 +308,7 @@ def _check_deletion(context: str, returning: ReturningContext, allowed: Collecti
     findings: list[Finding] = []
     if returning.orphans and not returning.all_contexts_answered:
         findings.append(
-            FatalFinding(
+            Finding(
                 ORPHANS,
                 context,
                 "orphans are to be deleted, but not all other contexts responded when they were listed",
@@ -322,7 +320,7 @@ def _check_deletion(context: str, returning: ReturningContext, allowed: Collecti
     unnamed = [claim for claim in map(_remove_kind, returning.claims) if claim not in names]
     if unnamed:
         findings.append(
-            FatalFinding(
+            Finding(
                 ORPHANS,
                 context,
                 (
@@ -351,8 +349,7 @@ def _check_members(context: str, returning: ReturningContext) -> list[Finding]:
         if member.state not in (ANSWERS, EMPTY):
             risk, *texts = _MEMBER_FINDINGS.get(member.state, _MEMBER_FINDINGS[STATE_UNKNOWN])
             message, impact, remediation = (text.format(name=member.name, context=context) for text in texts)
-            kind = Finding if risk == WEAK_EVIDENCE else FatalFinding
-            findings.append(kind(risk, context, message, impact, remediation))
+            findings.append(Finding(risk, context, message, impact, remediation))
     return findings
 
 
@@ -365,7 +362,7 @@ def _check_old_volumes(returning: Mapping[str, ReturningContext]) -> list[Findin
     old = [(context, member) for context, member in members if member.state == UNLISTED]
     counts = Counter(member.database for _context, member in old)
     return [
-        FatalFinding(
+        Finding(
             MEMBER_PROBLEM,
             context,
             f"{counts[member.database]} members of {member.database} would start with old data at the same time",
@@ -392,7 +389,7 @@ def _check_empty_disks(returning: Mapping[str, ReturningContext]) -> list[Findin
         is_dangerous = empty >= min(2, quorum(voters))
         count_text = f" ({empty} of {voters or 'an unknown number of'} disks of {member.database} in total)"
         findings.append(
-            FatalFinding(
+            Finding(
                 EMPTY_DISK,
                 context,
                 f"the disk of member {member.name} is empty or gone{count_text if is_dangerous else ''}",

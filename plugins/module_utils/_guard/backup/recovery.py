@@ -285,7 +285,7 @@ def _require_whole(databases: Sequence[RestoredDatabase], accepted: Collection[s
         if each.is_half_dropped and risk not in accepted:
             raise RecoveryError(
                 f"at that time, DROP DATABASE had already begun to delete {each.name}. If you do not need that "
-                f"database, add {risk} to restore_accept"
+                f"database, add {risk} to kubeblocks_accept_once"
             )
 
 

@@ -11,7 +11,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from ..._context_names import RECORD_CONFIG_MAP
-from ..._report import FatalFinding, Finding
+from ..._findings.finding import Finding
 
 CONTROL_PLANE_ANNOTATION = "kubeblocks.multicluster/control-plane"
 
@@ -50,7 +50,7 @@ def check_duplicate_clusters(
         what = "two data planes" if two_data_planes else "a control plane and a data plane"
         alternative = "" if two_data_planes else ", or set kubeblocks_control_plane_is_data_plane"
         findings.append(
-            FatalFinding(
+            Finding(
                 "identity.duplicate",
                 names[-1],
                 f"{' and '.join(names)} are the same cluster (kube-system has UID {uid})",
@@ -86,7 +86,7 @@ def check_recorded_clusters(
         is_now = f"{entry['uid']}, which was {other}" if other else f"{entry['uid']}: renamed or rebuilt?"
         same_name = f"If it is still {other}, set kubeblocks_name to {other} for this host. " if other else ""
         findings.append(
-            FatalFinding(
+            Finding(
                 "identity.changed",
                 name,
                 f"context {entry['context']} was {before or 'unknown'}, is {is_now}",
@@ -113,7 +113,7 @@ def check_control_plane(control_uid: str, named_uids: Mapping[str, str], *, reco
         else "this control plane has no record of contexts, so it is new or its context leads to another cluster"
     )
     return [
-        FatalFinding(
+        Finding(
             "identity.other_control_plane",
             name,
             f"this data plane belongs to control plane {uid}, and this one is {control_uid}",
@@ -162,7 +162,7 @@ def check_marked_control_plane(own: str, context: str, marked: Collection[str]) 
     if not own or context not in marked:
         return []
     return [
-        FatalFinding(
+        Finding(
             "identity.control_plane_marked",
             own,
             f"context {context} is marked as unavailable, but it is the control plane itself",

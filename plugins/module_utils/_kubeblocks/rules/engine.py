@@ -13,7 +13,7 @@ from dataclasses import dataclass
 from types import MappingProxyType
 from typing import Any
 
-from ..._report import Finding
+from ..._findings.finding import Finding
 from .members import MemberSample, MemberView
 from .prometheus import Source
 from .tls import get_client_file_name

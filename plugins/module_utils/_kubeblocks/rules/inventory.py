@@ -10,8 +10,8 @@ from collections.abc import Mapping, Sequence
 from typing import Any
 
 from ..._context_names import is_valid_name
+from ..._findings.finding import Finding
 from ..._kube.networks import find_server_problem
-from ..._report import FatalFinding, Finding
 
 
 def check_inventory(contexts: Sequence[Mapping[str, Any]]) -> list[Finding]:
@@ -30,7 +30,7 @@ def check_inventory(contexts: Sequence[Mapping[str, Any]]) -> list[Finding]:
         if context.get("operator_name") not in (None, "", context["context"])
     ]
     findings += [
-        FatalFinding(
+        Finding(
             "inventory.server",
             context["name"],
             f"kubeblocks_server is {context['server']!r}: {problem}",
@@ -48,7 +48,7 @@ def check_inventory(contexts: Sequence[Mapping[str, Any]]) -> list[Finding]:
     ]
     if not data:
         findings.append(
-            FatalFinding(
+            Finding(
                 "inventory.data_planes",
                 "inventory",
                 "group data_plane has no hosts",
@@ -65,7 +65,7 @@ def _check_control_plane(control: Sequence[str], data: Sequence[str]) -> list[Fi
     if len(control) != 1:
         listed = ", ".join(control) or "none"
         findings.append(
-            FatalFinding(
+            Finding(
                 "inventory.control_plane",
                 "inventory",
                 f"group control_plane has {len(control)} hosts ({listed})",
@@ -74,7 +74,7 @@ def _check_control_plane(control: Sequence[str], data: Sequence[str]) -> list[Fi
             )
         )
     findings += [
-        FatalFinding(
+        Finding(
             "inventory.both_planes",
             name,
             "this host is in both groups control_plane and data_plane",
@@ -99,7 +99,7 @@ def _check_duplicate(context: Mapping[str, Any], others: Sequence[Mapping[str, A
         remediation = "Set kubeblocks_context. If it is the control plane's own cluster, add a second context for it"
     else:
         return []
-    return [FatalFinding("inventory.context_duplicate", context["name"], message, impact, remediation)]
+    return [Finding("inventory.context_duplicate", context["name"], message, impact, remediation)]
 
 
 def _get_source(context: Mapping[str, Any]) -> tuple[str, str]:
@@ -111,14 +111,14 @@ def _refuse_requested_name(context: Mapping[str, Any]) -> Finding:
     """Return the finding for a ``kubeblocks_name`` that is invalid, or is not the name that KubeBlocks uses."""
     requested, used = context["operator_name"], context["context"]
     if not is_valid_name(requested):
-        return FatalFinding(
+        return Finding(
             "inventory.context_name",
             context["name"],
             f"kubeblocks_name is {requested!r}",
             "the name becomes a label, which has up to 63 letters, digits, '.', '_' and '-', and no sign at its ends",
             f"Remove kubeblocks_name, or set it to a name like {used}",
         )
-    return FatalFinding(
+    return Finding(
         "inventory.context_renamed",
         context["name"],
         f"kubeblocks_name is {requested!r}, but KubeBlocks knows this cluster as {used!r}",

@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from ..._report import INFO, WARN, Finding
+from ..._findings.finding import Finding, Severity
 
 # States of a mark: about to be written, followed by the operator, about to be removed.
 STATE_MARKING, STATE_MARKED, STATE_UNMARKING = "marking", "marked", "unmarking"
@@ -68,7 +68,7 @@ def _report_active_mark(name: str, entry: Mapping[str, Any]) -> Finding:
         " ".join(["it has been marked as unavailable", *words]),
         "the operator and site skip it",
         "When the cluster is permanently back, run failback",
-        severity=INFO,
+        severity=Severity.INFO,
     )
 
 
@@ -80,7 +80,7 @@ def _report_interrupted_mark(name: str, context: str) -> Finding:
         f"a failover of context {context} was interrupted before it changed the operator",
         "site does not complete it, and the operator cannot start while this context is dead",
         f"Run failover again, or failback with failover_names: [{context}] if the cluster is alive",
-        severity=WARN,
+        severity=Severity.WARN,
     )
 
 
@@ -92,7 +92,7 @@ def _report_dropped_mark(name: str, context: str, deployments: Sequence[str]) ->
         f"context {context} is recorded as marked, but the mark is missing in {' and '.join(deployments)}",
         "somebody ran Helm without the mark, and the operator cannot start while this context is dead",
         "Run site or failover to restore the mark, or failback if the cluster is alive",
-        severity=WARN,
+        severity=Severity.WARN,
     )
 
 
@@ -104,5 +104,5 @@ def _report_unrecorded_mark(name: str, context: str) -> Finding:
         f"context {context} is marked, but there is no record of the mark",
         "without a record it is unknown which members were there, and changes to their databases are not prevented",
         f"Run failover with failover_names: [{context}] to record the mark, or failback to remove it",
-        severity=WARN,
+        severity=Severity.WARN,
     )

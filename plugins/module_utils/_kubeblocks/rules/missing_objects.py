@@ -93,7 +93,7 @@ def _describe_doubt(key: Key, version: Version, lacking: Sequence[str]) -> str:
     return (
         f"{' '.join(key)} exists in {', '.join(version.contexts)}, but not in {', '.join(lacking)}. It is not copied, "
         "because most clusters do not have it, so somebody could have created it there. If it belongs to the database, "
-        f"add {_RISK}={version.id} to repair_accept: {json.dumps(version.content)}"
+        f"add {_RISK}={version.id} to kubeblocks_accept_once: {json.dumps(version.content)}"
     )
 
 

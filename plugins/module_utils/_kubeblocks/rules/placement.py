@@ -8,7 +8,8 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 
-from ..._report import FatalFinding, Finding, shorten_list
+from ..._findings.finding import Finding
+from ..._report import shorten_list
 
 
 def check_placement_names(
@@ -20,7 +21,7 @@ def check_placement_names(
     selects the variable that the findings name, such as ``etcd_placement``.
     """
     findings: list[Finding] = [
-        FatalFinding(
+        Finding(
             "placement.unknown",
             context,
             f"the placement names {context!r}, which is not a data plane (data planes: {', '.join(data_planes)})",
@@ -31,7 +32,7 @@ def check_placement_names(
         if context not in data_planes
     ]
     findings += [
-        FatalFinding(
+        Finding(
             "placement.duplicate",
             context,
             f"the placement names {context!r} more than once",
@@ -41,7 +42,7 @@ def check_placement_names(
         for context in sorted({context for context in placement if placement.count(context) > 1})
     ]
     findings += [
-        FatalFinding(
+        Finding(
             "placement.marked",
             context,
             f"the placement names {context!r}, which is marked as unavailable",
@@ -62,7 +63,7 @@ def check_placement_change(existing: Sequence[str], requested: Sequence[str], en
     if not existing or list(existing) == list(requested):
         return []
     return [
-        FatalFinding(
+        Finding(
             "placement.changed",
             "placement",
             f"the members are placed on {','.join(existing)}, but {','.join(requested)} was requested",
@@ -80,7 +81,7 @@ def check_replicas_change(existing: int | None, requested: int) -> list[Finding]
     if existing is None or existing == requested:
         return []
     return [
-        FatalFinding(
+        Finding(
             "placement.changed",
             "placement",
             f"the Cluster has replicas {existing}, but {requested} was requested",
@@ -104,7 +105,7 @@ def check_dropped_contexts(
         if users := [key for key, placement in placements.items() if context in placement]:
             message = f"it is no longer in the inventory, but has members of {shorten_list(users)}"
             findings.append(
-                FatalFinding("inventory.context_in_use", context, message, impact, f"{cure}, or delete these first")
+                Finding("inventory.context_in_use", context, message, impact, f"{cure}, or delete these first")
             )
         else:
             message = "the operator manages this context, but it is no longer in the inventory"

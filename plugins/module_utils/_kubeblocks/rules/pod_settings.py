@@ -10,8 +10,8 @@ import re
 from collections.abc import Mapping, Sequence
 from typing import Any
 
+from ..._findings.finding import Finding
 from ..._kube.pod_template import METADATA
-from ..._report import FatalFinding, Finding
 from .operator import get_pull_secrets
 
 PodSettings = dict[str, Any]  # fields of a Pod's spec, and METADATA
@@ -128,7 +128,7 @@ def check_pod_metadata(context: str, options: Mapping[str, Any]) -> list[Finding
         for key, value in options[option].items():
             if cure := _find_cure(str(key), value, is_label=option == "pod_labels"):
                 message = f"kubeblocks_{option} cannot have this entry for {key!r}"
-                findings.append(FatalFinding("pods.metadata", context, message, "Pods would not work with it", cure))
+                findings.append(Finding("pods.metadata", context, message, "Pods would not work with it", cure))
     return findings
 
 

@@ -9,8 +9,9 @@ from __future__ import annotations
 from collections.abc import Collection, Mapping
 from typing import Any
 
+from ..._findings.finding import Finding, Severity
 from ..._kube.certificates import OVERDUE_SHARE, RENEWAL_SHARE
-from ..._report import INFO, WARN, Finding, describe_duration, describe_end
+from ..._report import describe_duration, describe_end
 
 RENEWAL = "kubeblocks-token-renewal"  # the CronJob in the control plane
 _INTERVAL = 600  # seconds between its runs
@@ -29,7 +30,7 @@ def check_operator_tokens(tokens: Mapping[str, Mapping[str, float]], marked: Col
             f"the operator's token for this context {describe_end(token['left'])}",
             "without a valid token the operator cannot access the cluster",
             "When the cluster is available, run site to create a new one",
-            severity=INFO if context in marked else WARN,
+            severity=Severity.INFO if context in marked else Severity.WARN,
         )
         for context, token in tokens.items()
         if token["left"] <= _find_late(token)
@@ -79,7 +80,7 @@ def check_token_renewal(name: str, seconds: float | None) -> list[Finding]:
             "it renews the operator's tokens, and the operator cannot access a cluster after its token has expired",
             f"Read the logs of its Pods (label app.kubernetes.io/name={RENEWAL}). Until it works, run site before half "
             "of the tokens' lifetime is over",
-            severity=WARN,
+            severity=Severity.WARN,
         )
     ]
 
@@ -101,6 +102,6 @@ def check_renewal_permission(name: str, operator: Mapping[str, Any] | None) -> l
             f"the operator's {account} may not {permission}",
             f"CronJob {RENEWAL} cannot renew the operator's token",
             f"Grant {permission} to {account}, or run site before half of the token's lifetime is over",
-            severity=WARN,
+            severity=Severity.WARN,
         )
     ]

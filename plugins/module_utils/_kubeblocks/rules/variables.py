@@ -8,14 +8,16 @@ from __future__ import annotations
 
 import json
 import math
-from collections.abc import Callable, Collection, Iterator, Mapping
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from difflib import SequenceMatcher
 from typing import Any
 
 from ansible.module_utils.common import validation
 
+from ..._findings import catalog
+from ..._findings.finding import Finding, Severity
 from ..._kube.quantities import is_quantity, is_size
-from ..._report import FAIL, MIN_SECRET, WARN, Finding
+from ..._report import MIN_SECRET
 
 # The variables of the roles, and of the playbooks that use the role failover, begin with these prefixes.
 PREFIXES = (
@@ -94,7 +96,7 @@ def check_name(name: str, known: Collection[str], *, is_given: bool, is_strict: 
         f"this collection has no variable {name}",
         f"the nearest one is {nearest}",
         "Correct the name. If it is meant for something else, add this id to kubeblocks_accept",
-        FAIL if stops else WARN,
+        Severity.FAIL if stops else Severity.WARN,
     )
 
 
@@ -165,3 +167,30 @@ def _find_wrong_password(shown: str, user: Mapping[str, Any]) -> Iterator[str]:
         yield f'{start} is not a text. Put it in quotes, like this: password: "0123"'
     elif isinstance(password, str) and len(password) >= MIN_SECRET and password in f"{_OWN_WORDS} {user.get('name')}":
         yield f"{start} is easy to guess, and could not be kept out of messages. Choose another one, or leave it out"
+
+
+def check_accepted(lasting: Sequence[str], once: Sequence[str], *, is_once_in_inventory: bool) -> list[str]:
+    """Return a message for each mistake in the variables ``kubeblocks_accept`` and ``kubeblocks_accept_once``.
+
+    ``lasting`` and ``once`` are the ids in these variables. An unknown id in ``lasting`` has no effect and is no
+    mistake, so that a forgotten line of the inventory cannot stop a failover.
+    """
+    mistakes = []
+    if is_once_in_inventory:
+        mistakes.append(
+            "kubeblocks_accept_once is set in the inventory, where it would count for every run. Remove it there, and "
+            "give it on the command line: -e kubeblocks_accept_once=ID"
+        )
+    for finding_id in lasting:
+        if catalog.get_acceptance(finding_id) == catalog.ONCE:
+            mistakes.append(
+                f"kubeblocks_accept has {finding_id}, which can only be accepted for one run. Remove it there, and "
+                f"give it on the command line: -e kubeblocks_accept_once={finding_id}"
+            )
+    for finding_id in once:
+        if catalog.find_kind(finding_id) is None:
+            mistakes.append(
+                f"kubeblocks_accept_once has {finding_id}, which is not the id of a finding. Copy the id from the "
+                "message that asks for it"
+            )
+    return mistakes

@@ -9,9 +9,9 @@ from __future__ import annotations
 from collections.abc import Collection, Mapping
 from typing import Any
 
+from ..._findings.finding import Finding
 from ..._guard.election.election import EMPTY, PRIMARY, STANDBYS, STARTING, STOPPED
 from ..._kubeblocks.rules.agreement import make_id
-from ..._report import Finding
 from .members import Report
 from .setup import ANNOTATION
 
@@ -95,6 +95,6 @@ def list_offers(reports: Mapping[str, Report], scope: str, used: int, given_up: 
                 pod,
                 "no other member runs with its data",
                 "if it goes on alone, commits that only the others have are lost, also if they return",
-                "If both are lost for good, add this to restore_accept",
+                "If both are lost for good, add this to kubeblocks_accept_once",
             )
     return offers

@@ -14,13 +14,14 @@ from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime
 from typing import Any
 
+from ..._findings.finding import Finding
 from ..._guard import places
 from ..._guard.backup.archive import SEGMENT_BYTES, Source, describe_time, get_number
 from ..._guard.backup.recovery import RestoredDatabase
 from ..._guard.election.election import Position
 from ..._kube.quantities import parse_size
 from ..._kubeblocks.rules.agreement import make_id
-from ..._report import DAY, FatalFinding, Finding, describe_duration, format_size, make_line
+from ..._report import DAY, describe_duration, format_size, make_line
 from .members import split_output
 from .parameters import Problem
 from .roles import show
@@ -54,7 +55,7 @@ def check_backup_options(name: str, backup: Mapping[str, Any], key: str, setup: 
     ``key`` is the encryption key, as it was read from its file.
     """
     problems = [*_find_store_problems(backup, key), *_find_setup_problems(setup)]
-    return [FatalFinding("postgresql.option", name, *texts) for texts in problems]
+    return [Finding("postgresql.option", name, *texts) for texts in problems]
 
 
 def _find_store_problems(backup: Mapping[str, Any], key: str) -> Iterator[Problem]:
@@ -126,7 +127,7 @@ def check_same_key(key: str, present: str, requested: str) -> list[Finding]:
         return []
     message = "the key is another one than that with which its members encrypt their backups"
     cure = "Set postgresql_backup_key_file back. Another key needs another prefix"
-    return [FatalFinding("postgresql.store", key, message, "neither key could restore the archive", cure)]
+    return [Finding("postgresql.store", key, message, "neither key could restore the archive", cure)]
 
 
 def check_earlier_archives(key: str, archives: Sequence[str]) -> list[Finding]:
@@ -144,7 +145,7 @@ def check_earlier_archives(key: str, archives: Sequence[str]) -> list[Finding]:
             "the bucket has backups of a database with this name",
             "its clients would find an empty one",
             f"To get the data back, run restore -e kubeblocks_database={key} -e restore_backup=latest. For an empty "
-            "database, add this id to kubeblocks_accept",
+            "database, add this id to kubeblocks_accept_once",
         )
     ]
 
@@ -203,13 +204,13 @@ def check_store_changes(key: str, existing: Setup, requested: Setup) -> list[Fin
     change_id = make_id(f"{existing.scope} {existing.backup_changes} {requested.backup_place}")[:8]
     if not requested.backup_image:
         message = "it has backups, and the inventory has none"
-        cure = "Set backup_s3 with its secret again. To turn them off, add this id to kubeblocks_accept"
+        cure = "Set backup_s3 with its secret again. To turn them off, add this id to kubeblocks_accept_once"
         return [Finding(f"postgresql.no_backups={key}:{change_id}", key, message, "they would end", cure)]
     findings = _check_retention(key, existing, requested, change_id)
     if requested.backup_place != existing.backup_place:
         message = f"its backups are in {existing.backup_place}, and the inventory has {requested.backup_place}"
         impact = "restore would no longer find the present ones, and they would never expire"
-        cure = "Set backup_s3 back, or add this id to kubeblocks_accept"
+        cure = "Set backup_s3 back, or add this id to kubeblocks_accept_once"
         findings.append(Finding(f"postgresql.other_store={key}:{change_id}", key, message, impact, cure))
     return findings
 
@@ -226,7 +227,7 @@ def _check_retention(key: str, existing: Setup, requested: Setup, change_id: str
         return []
     message = f"it has kept its backups for {_describe_days(before)}, and the inventory says {_describe_days(after)}"
     impact = "the next base backup would delete the older ones"
-    cure = "Set postgresql_backup_keep_days or backup_keep_days back, or add this id to kubeblocks_accept"
+    cure = "Set postgresql_backup_keep_days or backup_keep_days back, or add this id to kubeblocks_accept_once"
     return [Finding(f"postgresql.fewer_days={key}:{before:g}-{after:g}.{change_id}", key, message, impact, cure)]
 
 

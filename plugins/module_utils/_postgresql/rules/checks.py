@@ -13,13 +13,14 @@ from dataclasses import dataclass, field
 from itertools import product
 from typing import Any
 
+from ..._findings.finding import Finding
 from ..._guard.election.election import MEMBERS
 from ..._guard.patroni.patches import FITS
 from ..._kube.quantities import is_quantity, is_size, parse_quantity, parse_size
 from ..._kubeblocks.rules.cluster_object import parse_database
 from ..._kubeblocks.rules.database import Database
 from ..._kubeblocks.rules.quorum import QuorumState, get_failure_domain
-from ..._report import FatalFinding, Finding, format_size, make_line
+from ..._report import format_size, make_line
 from .members import Report
 from .parameters import NEEDED_BY, Problem, find_misfits, find_refused, get_memory, is_less
 from .setup import Setup
@@ -50,7 +51,7 @@ def check_quantities(name: str, setup: Setup) -> list[Finding]:
     problems += _find_resource_problems(setup.proxy_resources, "postgresql_proxy_resources", _LEAST_PROXY_MEMORY)
     if not is_size(setup.storage):
         problems.append((f"postgresql_storage is {setup.storage!r}", "that is not a size", "Write it like 10Gi"))
-    return [FatalFinding("postgresql.option", name, *texts) for texts in problems]
+    return [Finding("postgresql.option", name, *texts) for texts in problems]
 
 
 def check_options(name: str, setup: Setup) -> list[Finding]:
@@ -75,7 +76,7 @@ def check_options(name: str, setup: Setup) -> list[Finding]:
     if not 0 <= setup.drain_seconds <= _MOST_DRAIN_SECONDS:
         impact, cure = "a drain could not wait for that long", f"Choose 0 to {_MOST_DRAIN_SECONDS} seconds, such as 600"
         problems.append((f"postgresql_drain_seconds is {setup.drain_seconds}", impact, cure))
-    return [FatalFinding("postgresql.option", name, *texts) for texts in problems]
+    return [Finding("postgresql.option", name, *texts) for texts in problems]
 
 
 def _find_resource_problems(resources: Mapping[str, Any], variable: str, least_memory: int) -> list[Problem]:
@@ -121,7 +122,7 @@ def check_change(database: Database, existing: Setup, requested: Setup, placemen
     if parse_size(requested.storage) < parse_size(existing.storage):
         values["storage"] = (existing.storage, requested.storage, "a volume cannot become smaller")
     return [
-        FatalFinding(
+        Finding(
             "postgresql.changed",
             database.key,
             f"postgresql_{name} is {json.dumps(new)}, but it has {json.dumps(old)}",
@@ -140,7 +141,7 @@ def check_home(key: str, home: str, placement: Sequence[str]) -> list[Finding]:
     """
     message, impact = f"postgresql_primary is {home}", "it has no member there"
     cure = f"Use one of {', '.join(placement)}"
-    return [FatalFinding("postgresql.option", key, message, impact, cure)] if home and home not in placement else []
+    return [Finding("postgresql.option", key, message, impact, cure)] if home and home not in placement else []
 
 
 def check_in_use(values: Mapping[str, str], reports: Mapping[str, Report]) -> list[Finding]:
@@ -150,7 +151,7 @@ def check_in_use(values: Mapping[str, str], reports: Mapping[str, Report]) -> li
     is by Pod.
     """
     return [
-        FatalFinding(
+        Finding(
             "postgresql.in_use",
             pod,
             f"{name} would be {values[name]}, but the number of its {NEEDED_BY[name]} is {count}",
@@ -175,7 +176,7 @@ def check_unknown_use(before: Mapping[str, str], values: Mapping[str, str], unan
         if is_less(values[name], before[name]) or before[name] == "logical" != values[name]
     ]
     return [
-        FatalFinding(
+        Finding(
             "postgresql.in_use",
             pod,
             f"{name} would be {values[name]}, and it does not say how many {NEEDED_BY[name]} it has",
@@ -194,7 +195,7 @@ def check_marks(database: Database, marked: Sequence[str]) -> list[Finding]:
     impact = "its members need new Pods or volumes, and one more member away would stop writes"
     cure = "Run failback first. Until then, use the earlier inventory and the earlier version of this collection"
     message = f"{', '.join(marked)} is marked as unavailable"
-    return [FatalFinding("postgresql.marked", database.key, message, impact, cure)] if marked else []
+    return [Finding("postgresql.marked", database.key, message, impact, cure)] if marked else []
 
 
 def check_new_volumes(database: Database, pods: Sequence[str], size: str) -> list[Finding]:
@@ -205,7 +206,7 @@ def check_new_volumes(database: Database, pods: Sequence[str], size: str) -> lis
     """
     message = f"the StorageClass of {', '.join(pods)} does not let a volume grow to {size}"
     impact = "one after the other, they would lose their volumes, and copy all data into new ones"
-    cure = "Add this id to kubeblocks_accept, or set allowVolumeExpansion if your storage can do that"
+    cure = "Add this id to kubeblocks_accept_once, or set allowVolumeExpansion if your storage can do that"
     risk = Finding(f"postgresql.new_volumes={database.key}:{size}", database.key, message, impact, cure)
     return [risk] if pods else []
 
@@ -219,7 +220,7 @@ def check_domains(placement: Sequence[str], domains: Mapping[str, str]) -> list[
     if count == len(placement) == MEMBERS:
         return []
     return [
-        FatalFinding(
+        Finding(
             "postgresql.domains",
             "placement",
             f"PostgreSQL would be in {', '.join(placement)}, which are {count} failure domains",
@@ -239,7 +240,7 @@ def check_etcd(
     """
     if cluster is None or state is None:
         texts = ("this etcd does not exist", "Patroni elects the primary in it", "Run site without --tags")
-        return [FatalFinding("postgresql.etcd", key, *texts)]
+        return [Finding("postgresql.etcd", key, *texts)]
     return check_etcd_layout(parse_database(cluster, "etcd"), state, placement, is_secure=has_tls(cluster))
 
 
@@ -265,7 +266,7 @@ def check_etcd_layout(
         problems.append((f"it has no member in {', '.join(others)}", "Patroni would not reach it from there", cure))
     if not is_secure:
         problems.append(("it has no TLS", "every Pod could control PostgreSQL", "Use one with etcd_tls"))
-    return [FatalFinding("postgresql.etcd", etcd.key, *texts) for texts in problems]
+    return [Finding("postgresql.etcd", etcd.key, *texts) for texts in problems]
 
 
 def _parse_version(text: str) -> tuple[int, ...]:
@@ -292,7 +293,7 @@ def check_etcd_version(setup: Setup, version: str) -> list[Finding]:
         return []
     cure = "First set postgresql_image to one with Patroni 4.1.1 or newer" if first_strict else "Use etcd 3.5 or 3.6"
     message = f"Patroni {setup.patroni} is not known to work with etcd {version}"
-    return [FatalFinding("postgresql.etcd", setup.etcd, message, "without etcd there is no failover", cure)]
+    return [Finding("postgresql.etcd", setup.etcd, message, "without etcd there is no failover", cure)]
 
 
 @dataclass(frozen=True)
@@ -341,14 +342,14 @@ def check_trial(image: str, trial: Trial, output_of_patches: str) -> list[Findin
             "the members would not start, or not fail over safely",
             "Set postgresql_image or postgresql_version, or correct the name of an extension or a locale",
         )
-        return [FatalFinding("postgresql.image", image, f"it lacks {', '.join(lacking)}", impact, cure)]
+        return [Finding("postgresql.image", image, f"it lacks {', '.join(lacking)}", impact, cure)]
     findings = list[Finding]()
     if trial.errors:
         message, impact = (
             f"a trial says: {'; '.join(trial.errors)}",
             "the members would ignore this, or not start again",
         )
-        findings.append(FatalFinding("postgresql.option", "postgresql_parameters", message, impact, "Correct it"))
+        findings.append(Finding("postgresql.option", "postgresql_parameters", message, impact, "Correct it"))
     if trial.patroni not in TESTED_PATRONI:
         message = f"it has Patroni {trial.patroni}, and we have only tested {', '.join(TESTED_PATRONI)}"
         cure = "Use an image with that version. Or rehearse a failover with a test database, and accept this id"
@@ -367,7 +368,7 @@ def explain_older_image(findings: Sequence[Finding], image: str) -> list[Finding
     impact = f"members that still have {image} would get this too"
     cure = "Correct it. If only the new image can use it, change the image first, and this in a second run"
     return [
-        FatalFinding("postgresql.option", "postgresql_parameters", each.message, impact, cure)
+        Finding("postgresql.option", "postgresql_parameters", each.message, impact, cure)
         for each in findings
         if each.id == "postgresql.option"
     ]

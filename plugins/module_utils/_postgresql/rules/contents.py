@@ -14,10 +14,11 @@ import re
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 
+from ..._findings.finding import Finding
 from ..._guard.access import END_SESSIONS
 from ..._guard.places import INVALID_DATABASE
 from ..._kubeblocks.rules.agreement import make_id
-from ..._report import Finding, shorten_list
+from ..._report import shorten_list
 from .parameters import STATISTICS
 from .roles import (
     ABSENT,
@@ -131,7 +132,7 @@ def plan_owner(database: Declared, users: Sequence[Entry]) -> Iterator[Step]:
         database.key,
         f"the database {show(database.name)} belongs to {show(earlier)}, and the inventory gives it to {show(owner)}",
         f"what {names} may have left in it could read the data of its new owner",
-        f"If you trust {names}, add this id to kubeblocks_accept. Otherwise choose another name",
+        f"If you trust {names}, add this id to kubeblocks_accept_once. Otherwise choose another name",
     )
     handover = [f"ALTER DATABASE {quote_name(database.name)} OWNER TO {quote_name(owner)}"]
     if database.name in select(users).get(earlier, {}).get("databases", ()):
@@ -157,7 +158,7 @@ def find_template_risk(database: Declared) -> Finding | None:
         database.key,
         f"{subject} {show(database.name)} can have code of {names}",
         f"that code could read the data that others put into {show(database.name)}",
-        f"If you trust {names}, add this id to kubeblocks_accept. Otherwise choose another name and template",
+        f"If you trust {names}, add this id to kubeblocks_accept_once. Otherwise choose another name and template",
     )
 
 
@@ -215,7 +216,7 @@ def _make_extension_risk(database: Declared, extension: str, attempt: int) -> Fi
         f"the extension {show(extension)} is not trusted, and other users than superusers can have objects in "
         f"{show(database.name)}",
         "its script runs as the superuser, so they could take over the server",
-        "If you trust all who can create objects there, add this id to kubeblocks_accept. It counts once",
+        "If you trust all who can create objects there, add this id to kubeblocks_accept_once. It counts once",
     )
 
 
@@ -304,6 +305,6 @@ def _make_drop_risk(database: Declared, risk_id: str, subject: str, data: str) -
         database.key,
         f"the {subject} has {data}, and its state is absent",
         "all that data would be deleted",
-        "If you mean this PostgreSQL, add this id to kubeblocks_accept. Otherwise give it a list of its own, under "
-        "databases in its entry of postgresql_clusters",
+        "If you mean this PostgreSQL, add this id to kubeblocks_accept_once. Otherwise give it a list of its own, "
+        "under databases in its entry of postgresql_clusters",
     )

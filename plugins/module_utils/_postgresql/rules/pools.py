@@ -8,8 +8,8 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
+from ..._findings.finding import Finding
 from ..._guard.election.election import MEMBERS
-from ..._report import Finding
 
 PROXIES = 2  # in each data plane
 POOLERS = MEMBERS * PROXIES  # only the data planes with a member have any

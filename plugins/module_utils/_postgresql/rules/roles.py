@@ -14,9 +14,9 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
+from ..._findings.finding import Finding
 from ..._guard.access import END_SESSIONS
 from ..._kubeblocks.rules.agreement import make_id
-from ..._report import Finding
 from .accounts import ACCOUNTS, ROLES, fits_verifier
 from .parameters import Problem
 
@@ -332,7 +332,7 @@ def make_unlock_risk(key: str, name: str, catalog: Catalog, pods: Sequence[str])
         key,
         f"the user {show(name)} is to get LOGIN, but may still have sessions in {', '.join(pods)}",
         "they would outlive its NOLOGIN and a new password",
-        "Run again when all members have caught up. If no password has leaked, add this id to kubeblocks_accept",
+        "Run again when all members have caught up. If no password has leaked, add this id to kubeblocks_accept_once",
     )
 
 

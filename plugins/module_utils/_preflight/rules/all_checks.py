@@ -10,6 +10,7 @@ from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import replace
 from typing import Any
 
+from ..._findings.finding import Finding, Severity
 from ..._kube import exposure, lines
 from ..._kubeblocks.rules import marks
 from ..._kubeblocks.rules.context_record import (
@@ -32,7 +33,6 @@ from ..._kubeblocks.rules.placement import (
 )
 from ..._kubeblocks.rules.pod_settings import changes_members, check_pod_metadata, make_pod_settings
 from ..._kubeblocks.rules.tokens import check_operator_tokens, check_renewal_permission, check_token_renewal
-from ..._report import FAIL, INFO, WARN, Finding
 from . import versions
 from .all_pods import check_pods, check_sum
 from .cluster import (
@@ -485,9 +485,9 @@ def _check_placements(
             # A placement is reported as safe only if the facts of all its data planes are complete.
             checked = engine.check_placement(database["replicas"], placement, list(domains), domains)
             found = _check_cluster_change(database, existing, placement, engine.name)
-            found += [each for each in checked if {*placement} <= {*complete} or each.severity == FAIL]
+            found += [each for each in checked if {*placement} <= {*complete} or each.severity == Severity.FAIL]
         has_siblings = sum(each["engine"] == engine.name for each in databases) > 1
-        findings += [replace(each, context=key) if has_siblings else each for each in found]
+        findings += [replace(each, subject=key) if has_siblings else each for each in found]
     return findings
 
 
@@ -503,5 +503,5 @@ def _check_cluster_change(
 
 def sort_by_severity(findings: Sequence[Finding]) -> list[Finding]:
     """Return the findings with failures first, then warnings, then notes, and otherwise in the given order."""
-    order = {FAIL: 0, WARN: 1, INFO: 2}
+    order = {Severity.FAIL: 0, Severity.WARN: 1, Severity.INFO: 2}
     return sorted(findings, key=lambda finding: order[finding.severity])

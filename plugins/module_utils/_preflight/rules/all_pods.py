@@ -9,8 +9,8 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Any
 
+from ..._findings.finding import Finding
 from ..._kube.networks import split_server
-from ..._report import Finding
 from .context_facts import ContextFacts
 from .dependents import rename_variables
 from .pods import KEEPERS, OPERATOR, TEMPORARY, check_network_policies, check_pod_refusal

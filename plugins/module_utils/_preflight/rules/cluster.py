@@ -11,8 +11,9 @@ from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import Any
 from urllib.parse import urlsplit
 
+from ..._findings.finding import Finding, Severity
 from ..._kube.errors import CRD_FIX, suggest_certificate_fix
-from ..._report import FAIL, INFO, WARN, FatalFinding, Finding, shorten_list
+from ..._report import shorten_list
 
 
 def check_reachability(name: str, error: Mapping[str, str]) -> Finding:
@@ -22,7 +23,7 @@ def check_reachability(name: str, error: Mapping[str, str]) -> Finding:
     """
     if error["kind"] in ("missing", "unusable"):
         cure = "Add the context to the kubeconfig" if error["kind"] == "missing" else "Correct this"
-        return FatalFinding(
+        return Finding(
             "context.missing",
             name,
             error["message"],
@@ -30,7 +31,7 @@ def check_reachability(name: str, error: Mapping[str, str]) -> Finding:
             f"{cure}, or set kubeblocks_context or kubeblocks_kubeconfig for this host",
         )
     if error["kind"] == "credential":
-        return FatalFinding(
+        return Finding(
             "access.credential",
             name,
             error["message"],
@@ -38,14 +39,14 @@ def check_reachability(name: str, error: Mapping[str, str]) -> Finding:
             "Log in again until kubectl works with this context, or renew the credential in the kubeconfig",
         )
     if error["kind"] == "record":
-        return FatalFinding(
+        return Finding(
             "identity.record",
             name,
             error["message"].rstrip("."),
             "without the record it is unknown whether a context still leads to the same cluster",
             "Restore it from a backup, or correct it with the UIDs of the namespaces kube-system",
         )
-    return FatalFinding(
+    return Finding(
         "api.unreachable",
         name,
         error["message"],
@@ -69,7 +70,7 @@ def check_replaced_entries(name: str, entries: Mapping[str, str], *, is_reachabl
             f"the {entry} in the kubeconfig comes from {source}",
             "if several files have an entry with this name, only the first one counts, as with kubectl",
             "Rename the entry in one of the files, or set kubeblocks_kubeconfig for this host to its own file",
-            WARN if is_reachable else FAIL,
+            Severity.WARN if is_reachable else Severity.FAIL,
         )
         for entry, source in entries.items()
     ]
@@ -166,7 +167,7 @@ def check_storage_classes(
                 f"{len(defaults)} StorageClasses are marked as default ({listed})",
                 "without exactly one default class, the StorageClass of a member's volume is undefined",
                 "Mark one StorageClass as default, or set etcd_storage_class",
-                severity=FAIL if not defaults else WARN,
+                severity=Severity.FAIL if not defaults else Severity.WARN,
             )
         ]
     return []
@@ -304,7 +305,7 @@ def check_completeness(name: str, parts: Sequence[str]) -> list[Finding]:
             f"this credential may not read {', '.join(parts)}",
             "problems there would not be found",
             "Grant the permissions in access.missing",
-            severity=WARN,
+            severity=Severity.WARN,
         )
     ]
 
@@ -323,7 +324,7 @@ def check_nodes(name: str, boot_ids: Sequence[str] | None) -> list[Finding]:
             "no node has a boot ID",
             "members need nodes, and without them it is unknown which machines this cluster shares with others",
             "Add a node, or check its kubelet",
-            severity=WARN,
+            severity=Severity.WARN,
         )
     ]
 
@@ -361,7 +362,7 @@ def check_pod_role(name: str, rules: Sequence[Any] | None, desired: Sequence[Any
             "the ClusterRole of database Pods differs from the control plane's",
             "Pods have other permissions here",
             "Nothing to do: site updates it",
-            severity=INFO,
+            severity=Severity.INFO,
         )
     ]
 
@@ -416,6 +417,6 @@ def check_excess_permissions(name: str, operator: Mapping[str, Any] | None) -> l
             f"the operator's ServiceAccount {operator['account']} may also {', '.join(excess)}",
             "an attacker in the control plane could do the same on this cluster",
             "Grant it only the rules from the filter kubeblocks.multicluster.operator_rules",
-            severity=WARN,
+            severity=Severity.WARN,
         )
     ]

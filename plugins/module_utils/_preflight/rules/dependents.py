@@ -10,9 +10,9 @@ from collections.abc import Collection, Mapping, Sequence
 from dataclasses import replace
 from typing import Any
 
+from ..._findings.finding import Finding
 from ..._kubeblocks.rules.engine import EngineRules
 from ..._kubeblocks.rules.placement import check_placement_change, check_placement_names
-from ..._report import FatalFinding, Finding
 from .context_facts import ContextFacts
 
 _MEMBERS = 3
@@ -53,7 +53,7 @@ def check_coordinator(database: Mapping[str, Any], declared: Collection[str], co
     ):
         return []
     message = f"its etcd {database['etcd']} is neither in the inventory nor in the control plane"
-    return [FatalFinding("postgresql.etcd", key, message, "it could elect no primary", "Correct its etcd, or add that")]
+    return [Finding("postgresql.etcd", key, message, "it could elect no primary", "Correct its etcd, or add that")]
 
 
 def rename_variables(findings: Sequence[Finding], engine: str) -> list[Finding]:

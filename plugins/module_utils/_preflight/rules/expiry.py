@@ -8,7 +8,8 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-from ..._report import DAY, FAIL, WARN, Finding, describe_end
+from ..._findings.finding import Finding, Severity
+from ..._report import DAY, describe_end
 
 # The Date header has a resolution of one second and requests take time, so smaller differences are ignored.
 _MIN_SKEW = 5.0
@@ -32,7 +33,7 @@ def check_clocks(offsets: Mapping[str, float]) -> list[Finding]:
             f"its clock is {abs(offset - median):.0f} s {'ahead of' if offset > median else 'behind'} the others",
             "valid tokens and certificates may be rejected, and etcd's leases expire at the wrong time",
             "Synchronise the clocks of all nodes with NTP",
-            severity=FAIL if abs(offset - median) > _MAX_SKEW else WARN,
+            severity=Severity.FAIL if abs(offset - median) > _MAX_SKEW else Severity.WARN,
         )
         for name, offset in offsets.items()
         if abs(offset - median) > _MIN_SKEW
@@ -51,7 +52,7 @@ def check_cas(seconds_left: Mapping[str, float]) -> list[Finding]:
             f"the CA certificate {describe_end(seconds)}",
             "after that no client trusts the API server, including the operator",
             "Renew the cluster's CA, then run site to update the operator",
-            severity=FAIL if seconds <= 0 else WARN,
+            severity=Severity.FAIL if seconds <= 0 else Severity.WARN,
         )
         for name, seconds in seconds_left.items()
         if seconds < _CA_DAYS * DAY
@@ -70,7 +71,7 @@ def check_credentials(seconds_left: Mapping[str, float]) -> list[Finding]:
             f"the credential in the kubeconfig {describe_end(seconds)}",
             "without it you cannot run a failover",
             "Renew it in the kubeconfig",
-            severity=WARN,
+            severity=Severity.WARN,
         )
         for name, seconds in seconds_left.items()
         if seconds < _CREDENTIAL_DAYS * DAY

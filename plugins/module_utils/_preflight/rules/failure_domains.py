@@ -12,7 +12,7 @@ from dataclasses import dataclass
 from typing import Any
 from urllib.parse import urlsplit
 
-from ..._report import INFO, WARN, Finding
+from ..._findings.finding import Finding, Severity
 
 
 @dataclass(frozen=True)
@@ -121,7 +121,7 @@ def check_ties(shared: Sequence[Tie], declared: Mapping[str, str]) -> list[Findi
                 f"{', '.join(bound)} share the {word} {tie.value!r}, and count as one failure domain",
                 impact,
                 remediation,
-                severity=WARN,
+                severity=Severity.WARN,
             )
         )
     return findings
@@ -144,7 +144,7 @@ def check_subnets(servers: Mapping[str, str]) -> list[Finding]:
             f"the API servers of {', '.join(names)} are in one subnet ({subnet})",
             "a fault of that network affects all of them",
             "Nothing to do if the clusters are otherwise independent",
-            severity=INFO,
+            severity=Severity.INFO,
         )
         for subnet, names in subnets.items()
         if len(names) > 1

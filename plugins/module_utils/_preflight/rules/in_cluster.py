@@ -11,7 +11,7 @@ from collections.abc import Mapping, Sequence
 from statistics import median
 from typing import Any
 
-from ..._report import FAIL, INFO, WARN, Finding
+from ..._findings.finding import Finding, Severity
 from .cluster import check_permissions
 
 # Milliseconds, as set by the etcd addon. etcd's tuning guide recommends a heartbeat of about one round trip, and an
@@ -92,7 +92,7 @@ def check_probe_problem(name: str, problem: Mapping[str, str] | None) -> list[Fi
             f"a short-lived Pod gave no answer: {problem['message']}",
             "it is unknown what Pods of this cluster can reach",
             "Check why the Pod did not run, or disable it with preflight_in_cluster: never",
-            severity=WARN,
+            severity=Severity.WARN,
         )
     ]
 
@@ -113,7 +113,7 @@ def check_round_trips(trips: Mapping[tuple[str, str], Sequence[float]]) -> list[
                 f"Pods cannot reach the API server of the other cluster: {', '.join(unreachable)}",
                 "the round-trip time between these clusters is unknown, and etcd's timeouts depend on it",
                 "Nothing to do if only the API servers are blocked for Pods",
-                severity=INFO,
+                severity=Severity.INFO,
             )
         )
     answered = {pair: list(tries) for pair, tries in trips.items() if tries}
@@ -135,7 +135,7 @@ def _check_slowest(trips: Mapping[tuple[str, str], Sequence[float]]) -> Finding:
             f"etcd's heartbeat of {HEARTBEAT} ms and election timeout of {ELECTION} ms are suitable for up to "
             f"{HEARTBEAT} ms"
         )
-        return Finding("round_trip.measured", context, message, impact, "Nothing to do", severity=INFO)
+        return Finding("round_trip.measured", context, message, impact, "Nothing to do", severity=Severity.INFO)
     heartbeat = round(medians[pair] / 10 + 0.5) * 10
     election = max(_TRIPS_IN_ELECTION * heartbeat, ELECTION)
     remediation = (
@@ -149,7 +149,14 @@ def _check_slowest(trips: Mapping[tuple[str, str], Sequence[float]]) -> Finding:
         if is_unusable
         else f"etcd's heartbeat is {HEARTBEAT} ms, so leaders change needlessly and every write is slow"
     )
-    return Finding("round_trip.slow", context, message, impact, remediation, severity=FAIL if is_unusable else WARN)
+    return Finding(
+        "round_trip.slow",
+        context,
+        message,
+        impact,
+        remediation,
+        severity=Severity.FAIL if is_unusable else Severity.WARN,
+    )
 
 
 def is_needed(mode: str, desired: str, current: str) -> bool:

@@ -11,9 +11,10 @@ from collections.abc import Iterable, Mapping, Sequence
 from itertools import combinations
 from typing import Any
 
+from ..._findings.finding import Finding, Severity
 from ..._kube.exposure import LOAD_BALANCER, find_clouds
 from ..._kube.networks import find_range_problem, parse_networks
-from ..._report import WARN, Finding, shorten_list
+from ..._report import shorten_list
 
 Network = Any  # an IPv4Network or IPv6Network
 _REMEDIATION = "Use different networks. The Pod network of a running cluster can only be changed by rebuilding it"
@@ -280,5 +281,5 @@ def check_metallb(name: str, pools: Sequence[str], facts: Mapping[str, Any]) -> 
         message = "kube-proxy uses IPVS without strictARP"
         impact = "every node answers for the addresses of MetalLB, so clients may reach the wrong one"
         remediation = "Set ipvs.strictARP to true in the ConfigMap kube-system/kube-proxy, and restart kube-proxy"
-        findings.append(Finding(NO_STRICT_ARP, name, message, impact, remediation, severity=WARN))
+        findings.append(Finding(NO_STRICT_ARP, name, message, impact, remediation, severity=Severity.WARN))
     return findings

@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from ..._report import FatalFinding, Finding
+from ..._findings.finding import Finding
 
 _WHERE = "control plane"
 # Keys that the role sets.
@@ -32,16 +32,14 @@ def check_operator_values(values: Mapping[str, Any], data_planes: Sequence[str])
     context_problems = _check_contexts(multi_cluster, data_planes) if isinstance(multi_cluster, Mapping) else []
     remediation = "Remove multiCluster from control_plane_values; the role sets it from the inventory"
     findings += [
-        FatalFinding(
-            "values.multi_cluster", _WHERE, f"control_plane_values.multiCluster: {message}", impact, remediation
-        )
+        Finding("values.multi_cluster", _WHERE, f"control_plane_values.multiCluster: {message}", impact, remediation)
         for message, impact in context_problems
     ]
     if not context_problems and any(key in multi_cluster for key in _MANAGED_KEYS):
         listed = ", ".join(key for key in _MANAGED_KEYS if key in multi_cluster)
         impact = "it would override the role's values, move members to other contexts, and remove marks"
         message = f"control_plane_values.multiCluster sets {listed}"
-        findings.append(FatalFinding("values.multi_cluster_set", _WHERE, message, impact, remediation))
+        findings.append(Finding("values.multi_cluster_set", _WHERE, message, impact, remediation))
     return findings
 
 

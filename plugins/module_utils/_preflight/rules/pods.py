@@ -10,8 +10,8 @@ from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, replace
 from typing import Any
 
+from ..._findings.finding import Finding, Severity
 from ..._kube.network_policies import has_port, select_isolating
-from ..._report import WARN, Finding
 
 OPERATOR, PROXIES, KEEPERS, TEMPORARY = "the operator", "proxies", "keepers", "temporary Pods"
 # Ports that must be open: etcd's clients and peers, DNS and API servers.
@@ -126,7 +126,7 @@ def _check_traffic(name: str, pods: Mapping[str, Any], traffic: _Traffic) -> lis
     message = f"NetworkPolicy {listed} in namespace {pods['namespace']} blocks {direction} of {traffic.pods} on {ports}"
     peers = "your applications" if traffic.is_local else "all clusters"
     cure = f"Add a NetworkPolicy that allows {direction} on {ports} for {peers}"
-    return [Finding("network_policy.isolates", name, message, traffic.impact, cure, severity=WARN)]
+    return [Finding("network_policy.isolates", name, message, traffic.impact, cure, severity=Severity.WARN)]
 
 
 def _is_allowed(rule: Mapping[str, Any], traffic: _Traffic, port: int) -> bool:

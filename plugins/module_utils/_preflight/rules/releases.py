@@ -9,8 +9,8 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from typing import Any
 
+from ..._findings.finding import Finding, Severity
 from ..._kube.versions import parse_version
-from ..._report import INFO, Finding
 from ..._run import make_risk
 
 
@@ -34,7 +34,7 @@ def _check_pending_release(name: str, release: Mapping[str, Any]) -> Finding:
             f"{state}, left by an interrupted run of this collection",
             "Helm does not change a release that is pending",
             "Nothing to do: site clears it and continues",
-            severity=INFO,
+            severity=Severity.INFO,
         )
     if release["in_progress"]:
         run, minutes = release["in_progress"]["run"], release["in_progress"]["minutes"]

@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from ..._report import FAIL, Finding
+from ..._findings.finding import Finding, Severity
 
 
 def list_skipped_vantages(vantages: Mapping[str, Mapping[str, Any]]) -> list[str]:
@@ -30,8 +30,8 @@ def format_findings(findings: Sequence[Finding], blocking_findings: Sequence[Fin
         return ["preflight: no findings"]
     rows = [
         (
-            "accepted" if finding.severity == FAIL and finding not in blocking_findings else finding.severity,
-            finding.context,
+            "accepted" if finding.severity == Severity.FAIL and finding not in blocking_findings else finding.severity,
+            finding.subject,
             finding.id,
             finding.message,
         )

@@ -11,9 +11,10 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
+from ..._findings.finding import Finding, Severity
 from ..._kube.nodes import is_tolerated
 from ..._kube.quantities import parse_quantity
-from ..._report import FAIL, WARN, Finding, format_size, shorten_list
+from ..._report import format_size, shorten_list
 
 _RESOURCES = ("cpu", "memory")
 OPENSHIFT_RULE = "nonroot-v2"  # the SecurityContextConstraints that allow any user but root
@@ -132,7 +133,7 @@ def check_quotas(
             f"keepers, proxies and one temporary Pod need {_format(resource, needed)}",
             "some of them would not start",
             "Raise it, or request less",
-            severity=WARN if is_running else FAIL,
+            severity=Severity.WARN if is_running else Severity.FAIL,
         )
         for quota in quotas
         if not (quota["spec"].get("scopes") or quota["spec"].get("scopeSelector"))

@@ -8,9 +8,10 @@ from __future__ import annotations
 
 from collections.abc import Collection, Mapping
 
+from ..._findings.finding import Finding, Severity
 from ..._kube.lines import Line, is_supported
 from ..._kube.versions import parse_minor
-from ..._report import INFO, WARN, FatalFinding, Finding, shorten_list
+from ..._report import shorten_list
 
 # The oldest minor version of Kubernetes with the APIs that KubeBlocks 1.0 and this collection need, and how many minor
 # versions the clusters may be apart without a warning.
@@ -60,7 +61,7 @@ def check_kubeblocks_version(version: str, *, experimental: bool) -> list[Findin
                 f"KubeBlocks {version} is experimental here",
                 "from 1.1 on each data plane runs its own operator, and etcd has not worked in tests",
                 "Use it only on test clusters, with data_plane_manage_access: false and your own ServiceAccount",
-                severity=WARN,
+                severity=Severity.WARN,
             )
         ]
     else:
@@ -75,14 +76,14 @@ def check_line(line: Line, features: Collection[str], installed: Mapping[str, st
     ``installed`` maps the name of each cluster to the name of its release series, or to "" if it has none.
     """
     findings: list[Finding] = [
-        FatalFinding("version.feature", "inventory", reason, "site could not create it", cure)
+        Finding("version.feature", "inventory", reason, "site could not create it", cure)
         for reason, cure in line.list_refusals(features)
     ]
     for name, other in installed.items():
         if other not in ("", line.name):
             message = f"it is set up for KubeBlocks {other}, and this collection does not change that to {line.name}"
             cure = f"Set kubeblocks_version to a release of {other}, or move the data to other clusters with backup"
-            findings.append(FatalFinding("version.other_line", name, message, "its databases would stop", cure))
+            findings.append(Finding("version.other_line", name, message, "its databases would stop", cure))
     return findings
 
 
@@ -116,7 +117,7 @@ def check_kubernetes_versions(versions: Mapping[str, str]) -> list[Finding]:
                 ),
                 "the operator uses the same client for all of them",
                 "Upgrade the older clusters",
-                severity=WARN if minors_apart > _MAX_MINORS_APART else INFO,
+                severity=Severity.WARN if minors_apart > _MAX_MINORS_APART else Severity.INFO,
             )
         )
     return findings

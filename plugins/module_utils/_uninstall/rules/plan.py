@@ -120,7 +120,7 @@ def find_foreign_users(named: Collection[str], coordinators: Mapping[str, str], 
     """
     return [
         f"{etcd} is in use by {key}, says a copy outside of kubeblocks_database_namespaces. If that is made up, or may "
-        f"lose its primary: -e uninstall_accept={FOREIGN_DATABASE}"
+        f"lose its primary: -e kubeblocks_accept_once={FOREIGN_DATABASE}"
         for key, etcd in coordinators.items()
         if etcd in named and FOREIGN_DATABASE not in accept
     ]

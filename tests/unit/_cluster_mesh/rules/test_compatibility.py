@@ -165,4 +165,4 @@ def make_ca(fingerprint: str = "aa", left: float = 9 * YEAR, problem: str = "") 
     ],
 )
 def test_cas(cas: dict[str, Any], leaf_days: int | None, expected: list[tuple[str, str]]) -> None:
-    assert [(finding.id, finding.context) for finding in check_cas([CONFIG], cas, leaf_days)] == expected
+    assert [(finding.id, finding.subject) for finding in check_cas([CONFIG], cas, leaf_days)] == expected

@@ -14,7 +14,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._cluster_m
     check_configs,
     select_members,
 )
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._report import FAIL, WARN
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._findings.finding import Severity
 
 VERSION = "1.19.6"
 A = MeshConfig("k8s-1", 1, version=VERSION, pod_cidrs=("10.1.0.0/16",))
@@ -25,9 +25,9 @@ NATIVE_ROUTING: dict[str, Any] = {"routing_mode": NATIVE, "native_cidr": "10.0.0
 KUBE_PROXY_REPLACEMENT: dict[str, Any] = {"kube_proxy_replacement": True, "api_server": "192.0.2.1:6443"}
 
 
-def find(*configs: MeshConfig) -> list[tuple[str, str, str]]:
+def find(*configs: MeshConfig) -> list[tuple[str, str, Severity]]:
     """Return the id, context and severity of each finding about these mesh configurations."""
-    return [(finding.id, finding.context, finding.severity) for finding in check_configs(configs)]
+    return [(finding.id, finding.subject, finding.severity) for finding in check_configs(configs)]
 
 
 def test_valid_configs() -> None:
@@ -94,11 +94,11 @@ def test_findings(case: str) -> None:
     changed, expected = CHANGES[case]
     findings = find(A, replace(B, **changed))
     assert [finding_id for finding_id, _context, _severity in findings] == expected
-    assert {severity for _id, _context, severity in findings} <= {FAIL}
+    assert {severity for _id, _context, severity in findings} <= {Severity.FAIL}
 
 
 def test_one_minor_version_apart_is_a_warning() -> None:
-    assert find(A, replace(B, version="1.20.0")) == [("mesh.skew", "inventory", WARN)]
+    assert find(A, replace(B, version="1.20.0")) == [("mesh.skew", "inventory", Severity.WARN)]
 
 
 @pytest.mark.parametrize(
@@ -108,7 +108,7 @@ def test_one_minor_version_apart_is_a_warning() -> None:
 def test_shared_node_port(version: str, replaces_kube_proxy: bool, is_problem: bool) -> None:
     """Check that two clusters before Cilium 1.19 may not share a node port if one of them replaces kube-proxy."""
     changed = {"version": version, **(KUBE_PROXY_REPLACEMENT if replaces_kube_proxy else {})}
-    expected = [("mesh.node_port", "k8s-2", FAIL)] if is_problem else []
+    expected = [("mesh.node_port", "k8s-2", Severity.FAIL)] if is_problem else []
     assert find(replace(A, version=version), replace(B, **changed)) == expected
     assert find(replace(A, version=version, node_port=32380), replace(B, **changed)) == []
 

@@ -15,7 +15,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._cluster_m
     check_networks,
     check_nodes,
 )
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._report import WARN
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._findings.finding import Severity
 
 A = MeshConfig("k8s-1", 1, pod_cidrs=("10.1.0.0/16",))
 B = MeshConfig("k8s-2", 2, pod_cidrs=("10.2.0.0/16",))
@@ -42,7 +42,7 @@ def test_nodes_and_load_balancers_in_the_pod_network(owner: str) -> None:
     for changed in ({"node_addresses": ["10.1.0.9"]}, {"pools": ["10.1.0.8-10.1.0.15"]}, {"pools": ["10.0.0.0/8"]}):
         findings = check_networks([A, B, NON_MEMBER], change_cluster(owner, **changed))
         expected = ["k8s-1", "k8s-2"] if changed == {"pools": ["10.0.0.0/8"]} else ["k8s-1"]
-        assert [(finding.id, finding.context) for finding in findings] == [
+        assert [(finding.id, finding.subject) for finding in findings] == [
             ("mesh.pod_network", name) for name in expected
         ]
         assert owner in findings[0].message
@@ -54,7 +54,7 @@ def test_only_its_own_service_network_matters() -> None:
     Service networks of other clusters may overlap, because no packets are sent there.
     """
     findings = check_networks([A, B], change_cluster("k8s-1", service_networks=["10.1.0.0/20"]))
-    assert [finding.context for finding in findings] == ["k8s-1"]
+    assert [finding.subject for finding in findings] == ["k8s-1"]
     assert check_networks([A, B], change_cluster("k8s-2", service_networks=["10.1.0.0/20"])) == []
     assert check_networks([A, B], change_cluster("k8s-1", service_networks=["10.2.0.0/20"])) == []
     assert check_networks([A, B], change_cluster("k8s-1", service_networks=["fd00::/108"])) == []
@@ -80,7 +80,7 @@ def test_no_nodes_and_a_single_endpoint() -> None:
     assert [finding.id for finding in check_nodes([A], change_cluster("k8s-1", nodes=0))] == ["mesh.nodes"]
     single = replace(A, endpoints=("192.0.2.1",))
     assert [(finding.id, finding.severity) for finding in check_nodes([single], change_cluster("k8s-1", nodes=2))] == [
-        ("mesh.endpoints", WARN)
+        ("mesh.endpoints", Severity.WARN)
     ]
     assert check_nodes([single], CLUSTERS) == []
     assert check_nodes([replace(single, service_type=LOAD_BALANCER)], change_cluster("k8s-1", nodes=2)) == []

@@ -15,43 +15,43 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.rule
     describe_placement,
     suggest_changes,
 )
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._findings.finding import Finding, Severity
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.placement import (
     check_dropped_contexts,
     check_placement_change,
     check_placement_names,
     check_replicas_change,
 )
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._report import FAIL, INFO, Finding
 from helpers.findings import Summary, make_finding_test, make_message_test
 
 A, B, C = ABC = ["k8s-1", "k8s-2", "k8s-3"]
 D = "k8s-4"
-SAFE = [("placement.summary", "placement", INFO)]
-CHANGED = [("placement.changed", "placement", FAIL)]
-FRAGILE = [("placement.fragile", "placement", FAIL)]
-FEW = [("placement.domains", "placement", FAIL)]
+SAFE = [("placement.summary", "placement", Severity.INFO)]
+CHANGED = [("placement.changed", "placement", Severity.FAIL)]
+FRAGILE = [("placement.fragile", "placement", Severity.FAIL)]
+FEW = [("placement.domains", "placement", Severity.FAIL)]
 NORTH = {A: "north", B: "north"}
 
 CASES: dict[str, tuple[Callable[[], list[Finding]], Summary]] = {
     "names: all known": (lambda: check_placement_names(ABC, ABC), []),
     "names: none": (lambda: check_placement_names([], ABC), []),
     "names: some of the data planes": (lambda: check_placement_names([A, B], ABC), []),
-    "names: unknown": (lambda: check_placement_names([A, B, "x"], ABC), [("placement.unknown", "x", FAIL)]),
-    "names: duplicate": (lambda: check_placement_names([A, B, A], ABC), [("placement.duplicate", A, FAIL)]),
+    "names: unknown": (lambda: check_placement_names([A, B, "x"], ABC), [("placement.unknown", "x", Severity.FAIL)]),
+    "names: duplicate": (lambda: check_placement_names([A, B, A], ABC), [("placement.duplicate", A, Severity.FAIL)]),
     "names: three times the same": (
         lambda: check_placement_names([A, A, A], ABC),
-        [("placement.duplicate", A, FAIL)],
+        [("placement.duplicate", A, Severity.FAIL)],
     ),
     "names: two duplicates": (
         lambda: check_placement_names([A, B, C, A, B], ABC),
-        [("placement.duplicate", A, FAIL), ("placement.duplicate", B, FAIL)],
+        [("placement.duplicate", A, Severity.FAIL), ("placement.duplicate", B, Severity.FAIL)],
     ),
-    "names: marked": (lambda: check_placement_names(ABC, ABC, [B]), [("placement.marked", B, FAIL)]),
+    "names: marked": (lambda: check_placement_names(ABC, ABC, [B]), [("placement.marked", B, Severity.FAIL)]),
     "names: another context is marked": (lambda: check_placement_names([A, B], ABC, [C]), []),
     "number: one": (lambda: check_replicas(1), []),
     "number: nine": (lambda: check_replicas(9), []),
-    "number: none": (lambda: check_replicas(0), [("placement.replicas", "placement", FAIL)]),
-    "number: ten": (lambda: check_replicas(10), [("placement.replicas", "placement", FAIL)]),
+    "number: none": (lambda: check_replicas(0), [("placement.replicas", "placement", Severity.FAIL)]),
+    "number: ten": (lambda: check_replicas(10), [("placement.replicas", "placement", Severity.FAIL)]),
     "change: no Cluster yet": (lambda: check_placement_change([], ABC), []),
     "change: the same": (lambda: check_placement_change(ABC, ABC), []),
     "change: another order": (lambda: check_placement_change(ABC, [B, A, C]), CHANGED),
@@ -61,11 +61,14 @@ CASES: dict[str, tuple[Callable[[], list[Finding]], Summary]] = {
     "replicas: more": (lambda: check_replicas_change(3, 5), CHANGED),
     "dropped: with members": (
         lambda: check_dropped_contexts(ABC, [A, C], {"other/db": [A, B]}),
-        [("inventory.context_in_use", B, FAIL)],
+        [("inventory.context_in_use", B, Severity.FAIL)],
     ),
     "dropped: none": (lambda: check_dropped_contexts(ABC, ABC, {}), []),
     "dropped: a new context": (lambda: check_dropped_contexts([A, B], ABC, {}), []),
-    "dropped: one": (lambda: check_dropped_contexts(ABC, [A, C], {}), [("inventory.context_dropped", B, FAIL)]),
+    "dropped: one": (
+        lambda: check_dropped_contexts(ABC, [A, C], {}),
+        [("inventory.context_dropped", B, Severity.FAIL)],
+    ),
     "spread: even": (lambda: check_failure_domains(3, ABC, ABC, {}), SAFE),
     "spread: four over three": (lambda: check_failure_domains(4, ABC, ABC, {}), FRAGILE),
     "spread: one over three": (lambda: check_failure_domains(1, ABC, ABC, {}), FRAGILE),

@@ -7,6 +7,7 @@ from typing import Any
 import pytest
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.rules import ports
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._findings.finding import join_findings
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.database import Database
 
 ETCD = Database("etcd", "etcd", "etcd")
@@ -76,7 +77,7 @@ def test_only_a_check_shows_that_it_is_closed() -> None:
         for context, result in results.items()
         for finding in ports.check_result(context, ports.parse_record(ports.make_record(ETCD, result)))
     ]
-    assert [(each.context, each.id) for each in ports.join_findings(findings)] == [
+    assert [(each.subject, each.id) for each in join_findings(findings)] == [
         ("k8s-2, k8s-3", "network_policy.ignored"),
         ("k8s-4", "network_policy.unchecked"),
         ("k8s-5", "network_policy.unchecked"),

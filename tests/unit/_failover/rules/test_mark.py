@@ -30,6 +30,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._failover.
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._failover.rules.other_contexts import (
     OTHER_UNREACHABLE,
 )
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._findings.finding import Finding
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._health.rules.verdict import (
     ALIVE,
     API_DOWN,
@@ -48,7 +49,6 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblock
     Member,
     calculate_quorum,
 )
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._report import Finding
 
 CONTROL, UNLISTED = "control", "k8s-9"
 A, B, C, D = PLANES = ("k8s-1", "k8s-2", "k8s-3", "k8s-4")
@@ -332,7 +332,7 @@ CASES: dict[str, tuple[dict[str, Any], Summary]] = {
 
 def summarize(findings: list[Finding]) -> Summary:
     """Return the id and the context of each refusal."""
-    return [(refusal.id, refusal.context) for refusal in findings]
+    return [(refusal.id, refusal.subject) for refusal in findings]
 
 
 @pytest.mark.parametrize("name", CASES)

@@ -30,6 +30,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._failover.
     MarkFacts,
     check_mark,
 )
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._findings.finding import Finding, select_blocking
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.context_record import (
     ContextIdentity,
 )
@@ -37,7 +38,6 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblock
     Member,
     calculate_quorum,
 )
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._report import Finding, select_blocking
 
 # States of a data plane: it stays unmarked, is to be marked, is marked, is marked and requested again.
 UNMARKED, NEW, MARKED, REPEATED = "unmarked", "new", "marked", "repeated"
@@ -365,8 +365,8 @@ def test_names_and_order_have_no_effect() -> None:
         names = dict(zip(IDENTITIES, rng.sample(["a", "east", "west", "x.y", "d0", "d1", "z-9"], 6), strict=True))
         contexts = [names[name] for name in rng.sample(requested, len(requested))]
         renamed = check_mark(contexts, make_renamed_facts(names, known, [*range(5)]), purpose)
-        expected = [(refusal.id, names[refusal.context]) for refusal in refusals]
-        assert [(refusal.id, refusal.context) for refusal in renamed] == expected, (requested, known)
+        expected = [(refusal.id, names[refusal.subject]) for refusal in refusals]
+        assert [(refusal.id, refusal.subject) for refusal in renamed] == expected, (requested, known)
         # A refusal that concerns several contexts names the first one, which depends on the order.
         shuffled = check_mark(contexts, make_renamed_facts(names, known, rng.sample(range(5), 5)), purpose)
         assert sorted(each.id for each in shuffled) == sorted(each.id for each in refusals), (requested, known)

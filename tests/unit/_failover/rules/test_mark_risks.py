@@ -10,16 +10,12 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._failover.
     WEAK_EVIDENCE,
     find_unknown_risks,
 )
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._report import (
-    FatalFinding,
-    Finding,
-    select_blocking,
-)
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._findings.finding import Finding, select_blocking
 
 
 def make_refusal(risk: str) -> Finding:
     """Return a refusal with this id, which can be accepted only if the id is a risk."""
-    return (Finding if risk in RISKS else FatalFinding)(risk, "k8s-1", "", "", "")
+    return Finding(risk, "k8s-1", "", "", "")
 
 
 def test_all_sets_of_accepted_risks() -> None:

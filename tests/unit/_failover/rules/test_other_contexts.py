@@ -34,7 +34,7 @@ CASES = {
 def test_refusals(name: str) -> None:
     verdict, responds, is_refused = CASES[name]
     findings = check_other_contexts({"k8s-1": ALIVE, "k8s-2": verdict}, [] if responds else ["k8s-2"])
-    assert [(finding.id, finding.context) for finding in findings] == [(OTHER_UNREACHABLE, "k8s-2")] * is_refused
+    assert [(finding.id, finding.subject) for finding in findings] == [(OTHER_UNREACHABLE, "k8s-2")] * is_refused
 
 
 def test_message() -> None:

@@ -38,6 +38,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._failover.
     ReturningContext,
     check_unmark,
 )
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._findings.finding import Finding, select_blocking
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._health.rules.verdict import (
     ALIVE,
     API_DOWN,
@@ -49,7 +50,6 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._health.ru
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.context_record import (
     ContextIdentity,
 )
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._report import Finding, select_blocking
 
 B, C = "k8s-2", "k8s-3"
 RECORDED = {"uid": "uid of k8s-2", "server": "https://k8s-2:6443", "ca_hash": "CA of k8s-2"}
@@ -214,7 +214,7 @@ def get_refusals(name: str) -> list[Finding]:
 def test_refusals(name: str) -> None:
     findings = get_refusals(name)
     assert [refusal.id for refusal in findings] == CASES[name][2]
-    assert {refusal.context for refusal in findings} <= {B}
+    assert {refusal.subject for refusal in findings} <= {B}
     accepted = [refusal for refusal in findings if refusal not in select_blocking(findings, RISKS)]
     states = [member.state for member in CASES[name][0].get("members", [])]
     assert len(accepted) == sum(states.count(state) for state in (LISTED, UNLISTED, NEVER_MADE))
@@ -349,7 +349,7 @@ def test_order_of_refusals() -> None:
     )
     returning = {C: unhealthy, B: replace(unhealthy, credential_problem="")}
     findings = check_unmark(returning, orphan_action=DELETE, delete_claims=())
-    assert [(refusal.id, refusal.context) for refusal in findings] == [
+    assert [(refusal.id, refusal.subject) for refusal in findings] == [
         *[(NOT_ALIVE, C), (NOT_ALIVE, C), (NOT_ALIVE, B), (NOT_ALIVE, B)],
         *[(IDENTITY, C), (IDENTITY, B)],
         *[(CREDENTIAL_PROBLEM, C), (CREDENTIAL_PROBLEM, C), (CREDENTIAL_PROBLEM, B)],
@@ -363,7 +363,7 @@ def test_unmarked_context_that_does_not_respond() -> None:
     options: dict[str, Any] = {"other_verdicts": {C: UNKNOWN}, "orphan_action": REPORT, "delete_claims": ()}
     assert check_unmark({B: HEALTHY}, **options) == []
     findings = check_unmark({B: HEALTHY}, not_responding=[C], **options)
-    assert [(refusal.id, refusal.context) for refusal in findings] == [(OTHER_UNREACHABLE, C)]
+    assert [(refusal.id, refusal.subject) for refusal in findings] == [(OTHER_UNREACHABLE, C)]
     assert check_unmark({}, not_responding=[C], **options) == []
 
 

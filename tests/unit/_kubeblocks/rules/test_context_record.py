@@ -8,6 +8,7 @@ from typing import Any
 
 import pytest
 
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._findings.finding import Finding, Severity
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.context_record import (
     ContextIdentity,
     check_control_plane,
@@ -24,7 +25,6 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._preflight
     check_ties,
     find_ties,
 )
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._report import FAIL, INFO, WARN, Finding
 from helpers.findings import Summary, make_finding_test, make_message_test
 
 A, B, C = "k8s-1", "k8s-2", "k8s-3"
@@ -45,11 +45,11 @@ CASES: dict[str, tuple[Callable[[], list[Finding]], Summary]] = {
     "no cluster responded": (lambda: check_duplicate_clusters({}, PLANES), []),
     "two data planes": (
         lambda: check_duplicate_clusters({"control": "1", A: "2", B: "2"}, PLANES),
-        [("identity.duplicate", B, FAIL)],
+        [("identity.duplicate", B, Severity.FAIL)],
     ),
     "control plane and data plane": (
         lambda: check_duplicate_clusters({"control": "1", A: "1", B: "2"}, PLANES),
-        [("identity.duplicate", A, FAIL)],
+        [("identity.duplicate", A, Severity.FAIL)],
     ),
     "control plane and data plane, allowed": (
         lambda: check_duplicate_clusters({"control": "1", A: "1", B: "2"}, PLANES, [A]),
@@ -57,15 +57,15 @@ CASES: dict[str, tuple[Callable[[], list[Finding]], Summary]] = {
     ),
     "control plane and data plane, allowed for another": (
         lambda: check_duplicate_clusters({"control": "1", A: "1", B: "2"}, PLANES, [B]),
-        [("identity.duplicate", A, FAIL)],
+        [("identity.duplicate", A, Severity.FAIL)],
     ),
     "two data planes, never allowed": (
         lambda: check_duplicate_clusters({"control": "1", A: "2", B: "2"}, PLANES, [A, B]),
-        [("identity.duplicate", B, FAIL)],
+        [("identity.duplicate", B, Severity.FAIL)],
     ),
     "control plane and two data planes, never allowed": (
         lambda: check_duplicate_clusters({"control": "1", A: "1", B: "1"}, PLANES, [A, B]),
-        [("identity.duplicate", B, FAIL)],
+        [("identity.duplicate", B, Severity.FAIL)],
     ),
     "new, allowed as the control plane": (
         lambda: check_recorded_clusters(make_facts(k8s_1="0"), WITH_CONTROL, "control", [A]),
@@ -73,19 +73,19 @@ CASES: dict[str, tuple[Callable[[], list[Finding]], Summary]] = {
     ),
     "new, not allowed as the control plane": (
         lambda: check_recorded_clusters(make_facts(k8s_1="0"), WITH_CONTROL, "control", [B]),
-        [("identity.changed", A, FAIL)],
+        [("identity.changed", A, Severity.FAIL)],
     ),
     "new, allowed as the control plane, is another": (
         lambda: check_recorded_clusters(make_facts(k8s_1="2"), WITH_CONTROL, "control", [A]),
-        [("identity.changed", A, FAIL)],
+        [("identity.changed", A, Severity.FAIL)],
     ),
     "recorded as another, now the control plane": (
         lambda: check_recorded_clusters(make_facts(k8s_2="0"), WITH_CONTROL, "control", [B]),
-        [("identity.changed", B, FAIL)],
+        [("identity.changed", B, Severity.FAIL)],
     ),
     "the control plane's cluster is marked": (
         lambda: check_marked_control_plane(A, "ka", ["kb", "ka"]),
-        [("identity.control_plane_marked", A, FAIL)],
+        [("identity.control_plane_marked", A, Severity.FAIL)],
     ),
     "another cluster is marked": (lambda: check_marked_control_plane(A, "ka", ["kb"]), []),
     "the control plane is not a data plane": (lambda: check_marked_control_plane("", "", [""]), []),
@@ -94,49 +94,52 @@ CASES: dict[str, tuple[Callable[[], list[Finding]], Summary]] = {
     "never recorded": (lambda: check_recorded_clusters(make_facts(k8s_3="3"), RECORD, "control"), []),
     "rebuilt": (
         lambda: check_recorded_clusters(make_facts(k8s_1="1", k8s_2="9"), RECORD, "control"),
-        [("identity.changed", B, FAIL)],
+        [("identity.changed", B, Severity.FAIL)],
     ),
     "recorded under another name": (
         lambda: check_recorded_clusters(make_facts(k8s_3="1"), RECORD, "control"),
-        [("identity.changed", C, FAIL)],
+        [("identity.changed", C, Severity.FAIL)],
     ),
     "unreachable": (lambda: check_recorded_clusters(make_facts(k8s_2=""), RECORD, "control"), []),
     "swapped": (
         lambda: check_recorded_clusters(make_facts(k8s_1="2", k8s_2="1"), RECORD, "control"),
-        [("identity.changed", A, FAIL), ("identity.changed", B, FAIL)],
+        [("identity.changed", A, Severity.FAIL), ("identity.changed", B, Severity.FAIL)],
     ),
     "host of another name": (
         lambda: check_recorded_clusters({"north": {"context": A, "uid": "9"}}, RECORD, "control"),
-        [("identity.changed", "north", FAIL)],
+        [("identity.changed", "north", Severity.FAIL)],
     ),
     "the same control plane": (lambda: check_control_plane("1", {A: "1", B: ""}, recorded=True), []),
     "another control plane": (
         lambda: check_control_plane("1", {A: "1", B: "7"}, recorded=True),
-        [("identity.other_control_plane", B, FAIL)],
+        [("identity.other_control_plane", B, Severity.FAIL)],
     ),
     "a new control plane": (
         lambda: check_control_plane("9", {A: "1"}, recorded=False),
-        [("identity.other_control_plane", A, FAIL)],
+        [("identity.other_control_plane", A, Severity.FAIL)],
     ),
     "an unreachable control plane": (lambda: check_control_plane("", {A: "1"}, recorded=False), []),
     "no tie": (lambda: check_ties([], {}), []),
     "one machine": (
         lambda: check_ties([Tie("boot_ids", "x", (A, B), True)], {}),
-        [("failure_domain.boot_id", B, WARN)],
+        [("failure_domain.boot_id", B, Severity.WARN)],
     ),
     "one machine, declared apart": (
         lambda: check_ties([Tie("boot_ids", "x", (A, B), True)], {A: "n", B: "s"}),
-        [("failure_domain.boot_id", B, WARN)],
+        [("failure_domain.boot_id", B, Severity.WARN)],
     ),
-    "one zone": (lambda: check_ties([Tie("zones", "x", (A, B), False)], {}), [("failure_domain.zone", B, WARN)]),
+    "one zone": (
+        lambda: check_ties([Tie("zones", "x", (A, B), False)], {}),
+        [("failure_domain.zone", B, Severity.WARN)],
+    ),
     "one zone, declared apart": (lambda: check_ties([Tie("zones", "x", (A, B), False)], {A: "n", B: "s"}), []),
     "one zone, declared for one": (
         lambda: check_ties([Tie("zones", "x", (A, B), False)], {A: "n"}),
-        [("failure_domain.zone", B, WARN)],
+        [("failure_domain.zone", B, Severity.WARN)],
     ),
     "one zone for three, two declared": (
         lambda: check_ties([Tie("zones", "x", (A, B, C), False)], {A: "n", B: "s"}),
-        [("failure_domain.zone", C, WARN)],
+        [("failure_domain.zone", C, Severity.WARN)],
     ),
     "one zone for three, two declared together": (
         lambda: check_ties([Tie("zones", "x", (A, B, C), False)], {A: "n", B: "s", C: "s"}),
@@ -144,12 +147,12 @@ CASES: dict[str, tuple[Callable[[], list[Finding]], Summary]] = {
     ),
     "one subnet": (
         lambda: check_subnets({A: "https://10.0.0.1:6443", B: "https://10.0.0.9:6443", C: "https://10.0.1.1:6443"}),
-        [("failure_domain.subnet", B, INFO)],
+        [("failure_domain.subnet", B, Severity.INFO)],
     ),
     "no subnet": (lambda: check_subnets({A: "https://10.0.0.1", B: "https://10.0.1.1", C: "https://k8s.example"}), []),
     "one IPv6 subnet": (
         lambda: check_subnets({A: "https://[fd00::1]:6443", B: "https://[fd00::2]:6443"}),
-        [("failure_domain.subnet", B, INFO)],
+        [("failure_domain.subnet", B, Severity.INFO)],
     ),
 }
 
@@ -181,7 +184,7 @@ def test_all_duplicates_of_four_contexts() -> None:
         groups = [[name for name in PLANES if uid_by_name[name] == uid] for uid in dict.fromkeys(uids)]
         duplicates = [group for group in groups if len(group) > 1]
         findings = check_duplicate_clusters(uid_by_name, PLANES)
-        assert [finding.context for finding in findings] == [group[-1] for group in duplicates]
+        assert [finding.subject for finding in findings] == [group[-1] for group in duplicates]
         for finding, group in zip(findings, duplicates, strict=True):
             assert finding.message.startswith(" and ".join(group) + " are the same")
             assert ("a control plane and a data plane" in finding.impact) is ("control" in group and len(group) == 2)

@@ -55,7 +55,7 @@ def test_former_clusters(name: str) -> None:
 def test_taken_names() -> None:
     taken = {"db/one": ["b", "c"], "db/two": ["b"]}
     findings = check_taken_names({"b": "berlin"}, taken, ["db/one", "db/three"])
-    assert [(finding.id, finding.context, finding.severity) for finding in findings] == [
+    assert [(finding.id, finding.subject, finding.severity) for finding in findings] == [
         ("mark.name_taken", "berlin", "fail"),
         ("mark.name_taken", "c", "fail"),
     ]

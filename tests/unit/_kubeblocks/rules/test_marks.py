@@ -67,7 +67,7 @@ MARKS: dict[str, tuple[dict[str, Any], dict[str, list[str]], list[str]]] = {
 def test_findings(name: str) -> None:
     recorded, disabled, expected = MARKS[name]
     findings = check_marks("control", recorded, disabled, {"k8s-2": "host-2"})
-    assert [f"{finding.context} {finding.id}" for finding in findings] == expected
+    assert [f"{finding.subject} {finding.id}" for finding in findings] == expected
 
 
 def test_new_cluster_in_place_of_a_marked_one() -> None:

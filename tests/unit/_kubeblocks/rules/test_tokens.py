@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._findings.finding import Finding, Severity
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.tokens import (
     check_operator_tokens,
     check_renewal_permission,
     check_token_renewal,
     find_overdue_tokens,
 )
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._report import INFO, WARN, Finding
 from helpers.findings import Cases, make_finding_test, make_message_test
 
 A = "k8s-1"
@@ -24,21 +24,21 @@ def check(left: float, lifetime: float, *marked: str) -> list[Finding]:
 CASES: Cases = {
     "an hour: new": (lambda: check(HOUR, HOUR), []),
     "an hour: the second run after half of it": (lambda: check(601, HOUR), []),
-    "an hour: not renewed by two runs": (lambda: check(600, HOUR), [(EXPIRES, A, WARN)]),
+    "an hour: not renewed by two runs": (lambda: check(600, HOUR), [(EXPIRES, A, Severity.WARN)]),
     "a year: the second run after half of it": (lambda: check(YEAR / 2 - 1199, YEAR), []),
-    "a year: not renewed by two runs": (lambda: check(YEAR / 2 - 1200, YEAR), [(EXPIRES, A, WARN)]),
+    "a year: not renewed by two runs": (lambda: check(YEAR / 2 - 1200, YEAR), [(EXPIRES, A, Severity.WARN)]),
     "ten minutes: the last second": (lambda: check(1, 600), []),
-    "ten minutes: expired": (lambda: check(0, 600), [(EXPIRES, A, WARN)]),
-    "expired for a day, marked": (lambda: check(-86400, HOUR, A), [(EXPIRES, A, INFO)]),
-    "expired, another context is marked": (lambda: check(-1, HOUR, "k8s-2"), [(EXPIRES, A, WARN)]),
+    "ten minutes: expired": (lambda: check(0, 600), [(EXPIRES, A, Severity.WARN)]),
+    "expired for a day, marked": (lambda: check(-86400, HOUR, A), [(EXPIRES, A, Severity.INFO)]),
+    "expired, another context is marked": (lambda: check(-1, HOUR, "k8s-2"), [(EXPIRES, A, Severity.WARN)]),
     "renewal: not installed yet": (lambda: check_token_renewal(A, None), []),
     "renewal: three runs ago": (lambda: check_token_renewal(A, 1800), []),
-    "renewal: longer ago": (lambda: check_token_renewal(A, 1801), [("token.renewal", A, WARN)]),
+    "renewal: longer ago": (lambda: check_token_renewal(A, 1801), [("token.renewal", A, Severity.WARN)]),
     "permission: the roles manage it": (lambda: check_renewal_permission(A, None), []),
     "permission: granted": (lambda: check_renewal_permission(A, {"account": "kb/x", "denied_renewal": ""}), []),
     "permission: missing": (
         lambda: check_renewal_permission(A, {"account": "kb/x", "denied_renewal": "create x"}),
-        [("token.not_renewable", A, WARN)],
+        [("token.not_renewable", A, Severity.WARN)],
     ),
 }
 TEXTS = {

@@ -222,7 +222,7 @@ def test_each_container_has_only_its_passwords() -> None:
 )
 def test_limit_is_not_lowered_for_a_member_that_does_not_respond(name: str, high: str, low: str) -> None:
     def check(before: str, after: str, unanswered: list[str]) -> list[str]:
-        return [each.context for each in check_unknown_use({name: before}, {name: after}, unanswered)]
+        return [each.subject for each in check_unknown_use({name: before}, {name: after}, unanswered)]
 
     assert check(high, low, ["db-0"]) == ["db-0"]
     assert check(high, low, []) == check(high, high, ["db-0"]) == check(low, high, ["db-0"]) == []

@@ -7,6 +7,11 @@ from typing import Any
 
 import pytest
 
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._findings.finding import (
+    Finding,
+    Severity,
+    select_blocking,
+)
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.inventory import check_inventory
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._preflight.rules.cluster import (
     check_absent_crds,
@@ -19,12 +24,6 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._preflight
     check_tools,
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._preflight.rules.report import format_findings
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._report import (
-    FAIL,
-    WARN,
-    Finding,
-    select_blocking,
-)
 from helpers.findings import NEVER_ACCEPTED, Summary, make_finding_test, make_message_test, summarize
 
 A = "k8s-1"
@@ -67,10 +66,10 @@ def make_operator_account(*denied: str, exists: bool = True) -> dict[str, Any]:
     return {"account": "kb-system/kubeblocks-operator", "exists": exists, "denied": list(denied)}
 
 
-NO_CONTROL = ("inventory.control_plane", "inventory", FAIL)
-NO_DATA = ("inventory.data_planes", "inventory", FAIL)
-LOOPBACK = [("server.loopback", A, FAIL)]
-CLASS_MISSING, DEFAULT_CLASS = [("storage.class_missing", A, FAIL)], "storage.default_class"
+NO_CONTROL = ("inventory.control_plane", "inventory", Severity.FAIL)
+NO_DATA = ("inventory.data_planes", "inventory", Severity.FAIL)
+LOOPBACK = [("server.loopback", A, Severity.FAIL)]
+CLASS_MISSING, DEFAULT_CLASS = [("storage.class_missing", A, Severity.FAIL)], "storage.default_class"
 
 # Name → check, expected findings.
 CASES: dict[str, tuple[Callable[[], list[Finding]], Summary]] = {
@@ -83,79 +82,82 @@ CASES: dict[str, tuple[Callable[[], list[Finding]], Summary]] = {
     "inventory: no data plane": (lambda: check_inventory(make_inventory("control")), [NO_DATA]),
     "inventory: in both groups": (
         lambda: check_inventory([{"name": A, "context": A, "plane": plane} for plane in ("control", "data")]),
-        [("inventory.both_planes", A, FAIL)],
+        [("inventory.both_planes", A, Severity.FAIL)],
     ),
     "inventory: two hosts with one name": (
         lambda: check_inventory(
             [*make_inventory("control"), *({"name": n, "context": "x", "plane": "data"} for n in "ab")]
         ),
-        [("inventory.context_duplicate", "b", FAIL)],
+        [("inventory.context_duplicate", "b", Severity.FAIL)],
     ),
     "inventory: a data plane with the control plane's context name": (
         lambda: check_inventory([*make_inventory("control"), {"name": "b", "context": "host-0", "plane": "data"}]),
-        [("inventory.context_duplicate", "b", FAIL)],
+        [("inventory.context_duplicate", "b", Severity.FAIL)],
     ),
     "inventory: one context name in two kubeconfigs": (lambda: check_inventory(make_sources("/one", "/two")), []),
     "inventory: two hosts with one context": (
         lambda: check_inventory(make_sources("/one", "/one")),
-        [("inventory.context_duplicate", "n1", FAIL)],
+        [("inventory.context_duplicate", "n1", Severity.FAIL)],
     ),
     "inventory: requested name": (lambda: check_inventory(make_named(A)), []),
     "inventory: no requested name": (lambda: check_inventory(make_named("")), []),
     "inventory: invalid requested name": (
         lambda: check_inventory(make_named("arn:aws:eks:x/y")),
-        [("inventory.context_name", A, FAIL)],
+        [("inventory.context_name", A, Severity.FAIL)],
     ),
     "inventory: IPv6 server": (lambda: check_inventory(make_servers("https://[fd00::1]:6443")), []),
     "inventory: IPv6 server without brackets": (
         lambda: check_inventory(make_servers("https://fd00::1:6443")),
-        [("inventory.server", "host-1", FAIL)],
+        [("inventory.server", "host-1", Severity.FAIL)],
     ),
     "inventory: another name than the recorded one": (
         lambda: check_inventory(make_named("north")),
-        [("inventory.context_renamed", A, FAIL)],
+        [("inventory.context_renamed", A, Severity.FAIL)],
     ),
     "inventory: empty": (lambda: check_inventory([]), [NO_CONTROL, NO_DATA]),
     "context: two users with one name, and it responds": (
         lambda: check_replaced_entries(A, {"user admin": "one and not from two"}, is_reachable=True),
-        [("context.mixed", A, WARN)],
+        [("context.mixed", A, Severity.WARN)],
     ),
     "context: two users with one name": (
         lambda: check_replaced_entries(A, {"user admin": "one and not from two"}, is_reachable=False),
-        [("context.mixed", A, FAIL)],
+        [("context.mixed", A, Severity.FAIL)],
     ),
     "context: missing": (
         lambda: [check_reachability(A, {"kind": "missing", "message": "?"})],
-        [("context.missing", A, FAIL)],
+        [("context.missing", A, Severity.FAIL)],
     ),
     "context: no credential": (
         lambda: [check_reachability(A, {"kind": "credential", "message": "?"})],
-        [("access.credential", A, FAIL)],
+        [("access.credential", A, Severity.FAIL)],
     ),
     "context: no answer": (
         lambda: [check_reachability(A, {"kind": "no_answer", "message": "?"})],
-        [("api.unreachable", A, FAIL)],
+        [("api.unreachable", A, Severity.FAIL)],
     ),
     "access: complete": (lambda: check_permissions(A, []), []),
     "access: two missing": (
         lambda: check_permissions(A, ["get pods", "list nodes"]),
-        [("access.missing", A, FAIL)] * 2,
+        [("access.missing", A, Severity.FAIL)] * 2,
     ),
     "operator: managed by the roles": (lambda: check_operator_account(A, None), []),
     "operator: complete": (lambda: check_operator_account(A, make_operator_account()), []),
     "operator: missing": (
         lambda: check_operator_account(A, make_operator_account(exists=False)),
-        [("operator.missing", A, FAIL)],
+        [("operator.missing", A, Severity.FAIL)],
     ),
     "operator: two missing permissions": (
         lambda: check_operator_account(A, make_operator_account("get pods", "list nodes")),
-        [("operator.access_missing", A, FAIL)] * 2,
+        [("operator.access_missing", A, Severity.FAIL)] * 2,
     ),
     "crds: none": (lambda: check_absent_crds(A, []), []),
-    "crds: one": (lambda: check_absent_crds(A, ["a.kubeblocks.io"]), [("crds.present", A, FAIL)]),
+    "crds: one": (lambda: check_absent_crds(A, ["a.kubeblocks.io"]), [("crds.present", A, Severity.FAIL)]),
     "storage: one default": (lambda: check_storage_classes(A, ["x"], "", ["x", "y"]), []),
-    "storage: no default": (lambda: check_storage_classes(A, [], "", ["x"]), [(DEFAULT_CLASS, A, FAIL)]),
-    "storage: two defaults": (lambda: check_storage_classes(A, ["x", "y"], "", ["x", "y"]), [(DEFAULT_CLASS, A, WARN)]),
+    "storage: no default": (lambda: check_storage_classes(A, [], "", ["x"]), [(DEFAULT_CLASS, A, Severity.FAIL)]),
+    "storage: two defaults": (
+        lambda: check_storage_classes(A, ["x", "y"], "", ["x", "y"]),
+        [(DEFAULT_CLASS, A, Severity.WARN)],
+    ),
     "storage: by name": (lambda: check_storage_classes(A, [], "y", ["x", "y"]), []),
     "storage: by name with two defaults": (lambda: check_storage_classes(A, ["x", "y"], "y", ["x", "y"]), []),
     "storage: unknown name": (lambda: check_storage_classes(A, ["x"], "z", ["x"]), CLASS_MISSING),
@@ -170,19 +172,19 @@ CASES: dict[str, tuple[Callable[[], list[Finding]], Summary]] = {
     "tools: none": (lambda: check_tools([]), []),
     "tools: helm version": (
         lambda: check_tools([{"kind": "helm_3", "what": "helm", "message": "v4.0.1"}]),
-        [("helm.version", "ansible host", FAIL)],
+        [("helm.version", "ansible host", Severity.FAIL)],
     ),
     "tools: no helm": (
         lambda: check_tools([{"kind": "helm", "what": "helm", "message": "?"}]),
-        [("helm.missing", "ansible host", FAIL)],
+        [("helm.missing", "ansible host", Severity.FAIL)],
     ),
     "tools: unreadable CRDs": (
         lambda: check_tools([{"kind": "crds", "what": "crds.yaml", "message": "?"}]),
-        [("crds.unreadable", "ansible host", FAIL)],
+        [("crds.unreadable", "ansible host", Severity.FAIL)],
     ),
     "tools: no chart": (
         lambda: check_tools([{"kind": "chart", "what": "etcd", "message": "?"}]),
-        [("chart.missing", "ansible host", FAIL)],
+        [("chart.missing", "ansible host", Severity.FAIL)],
     ),
 }
 

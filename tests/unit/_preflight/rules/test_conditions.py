@@ -6,6 +6,7 @@ from collections.abc import Callable
 
 import pytest
 
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._findings.finding import Finding, Severity
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.versions import (
     parse_minor,
     supports_ip_mode,
@@ -40,13 +41,13 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._preflight
     crds_belong_on_data_planes,
     needs_instance_api,
 )
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._report import DAY, FAIL, INFO, WARN, Finding
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._report import DAY
 from helpers.findings import Summary, make_finding_test, make_message_test
 
 A, B, C = ABC = ["k8s-1", "k8s-2", "k8s-3"]
 OVERLAP, SHARED = "address.pod_overlap", "address.node_shared"
 ROLE = [{"verbs": ["get"]}]
-IPV6 = [("address.ipv6", A, FAIL)]
+IPV6 = [("address.ipv6", A, Severity.FAIL)]
 
 
 def make_networks(**networks: str) -> dict[str, dict[str, list[str]]]:
@@ -59,76 +60,79 @@ def check_values(**values: str) -> Callable[[], list[Finding]]:
     return lambda: check_operator_values({"multiCluster": values}, ABC)
 
 
-VALUES = [("values.multi_cluster", "control plane", FAIL)]
-VALUES_SET = [("values.multi_cluster_set", "control plane", FAIL)]
-VALUES_SHAPE = [("values.shape", "control plane", FAIL)]
+VALUES = [("values.multi_cluster", "control plane", Severity.FAIL)]
+VALUES_SET = [("values.multi_cluster_set", "control plane", Severity.FAIL)]
+VALUES_SHAPE = [("values.shape", "control plane", Severity.FAIL)]
 
 # Name → check, expected findings.
 CASES: dict[str, tuple[Callable[[], list[Finding]], Summary]] = {
     "CRDs: equal": (lambda: check_equal_crds(A, {"x": "1"}, {"x": "1"}), []),
-    "CRDs: one is missing": (lambda: check_equal_crds(A, {"x": "1"}, {"x": "1", "y": "1"}), [("crds.absent", A, FAIL)]),
+    "CRDs: one is missing": (
+        lambda: check_equal_crds(A, {"x": "1"}, {"x": "1", "y": "1"}),
+        [("crds.absent", A, Severity.FAIL)],
+    ),
     "CRDs: an additional one": (lambda: check_equal_crds(A, {"x": "1", "y": "1"}, {"x": "1"}), []),
-    "CRDs: one differs": (lambda: check_equal_crds(A, {"x": "2"}, {"x": "1"}), [("crds.differ", A, FAIL)]),
-    "CRDs: none anywhere": (lambda: check_equal_crds(A, {}, {}), [("crds.absent", A, FAIL)]),
+    "CRDs: one differs": (lambda: check_equal_crds(A, {"x": "2"}, {"x": "1"}), [("crds.differ", A, Severity.FAIL)]),
+    "CRDs: none anywhere": (lambda: check_equal_crds(A, {}, {}), [("crds.absent", A, Severity.FAIL)]),
     "CRDs: operator not installed yet": (lambda: check_equal_crds(A, {"x": "1"}, {}), []),
     "KubeBlocks: 1.0": (lambda: check_kubeblocks_version("1.0.2", experimental=False), []),
     "KubeBlocks: 1.0 with a v": (
         lambda: check_kubeblocks_version("v1.0.0", experimental=False),
-        [("version.kubeblocks", "inventory", FAIL)],
+        [("version.kubeblocks", "inventory", Severity.FAIL)],
     ),
     "KubeBlocks: 1.0 without a patch version": (
         lambda: check_kubeblocks_version("1.0", experimental=False),
-        [("version.kubeblocks", "inventory", FAIL)],
+        [("version.kubeblocks", "inventory", Severity.FAIL)],
     ),
     "KubeBlocks: 0.8": (
         lambda: check_kubeblocks_version("0.8.4", experimental=True),
-        [("version.kubeblocks", "inventory", FAIL)],
+        [("version.kubeblocks", "inventory", Severity.FAIL)],
     ),
     "KubeBlocks: 0.9": (
         lambda: check_kubeblocks_version("0.9.5", experimental=True),
-        [("version.kubeblocks", "inventory", FAIL)],
+        [("version.kubeblocks", "inventory", Severity.FAIL)],
     ),
     "KubeBlocks: 1.1": (
         lambda: check_kubeblocks_version("1.1.0-beta.1", experimental=False),
-        [("version.kubeblocks", "inventory", FAIL)],
+        [("version.kubeblocks", "inventory", Severity.FAIL)],
     ),
     "KubeBlocks: 1.1, experimental": (
         lambda: check_kubeblocks_version("1.1.0-beta.1", experimental=True),
-        [("version.experimental", "inventory", WARN)],
+        [("version.experimental", "inventory", Severity.WARN)],
     ),
     "Kubernetes: equal": (lambda: check_kubernetes_versions({A: "v1.34.4", B: "v1.34.1"}), []),
     "Kubernetes: one minor version apart": (
         lambda: check_kubernetes_versions({A: "v1.34.4", B: "v1.33.1"}),
-        [("version.skew", "inventory", INFO)],
+        [("version.skew", "inventory", Severity.INFO)],
     ),
     "Kubernetes: two minor versions apart": (
         lambda: check_kubernetes_versions({A: "v1.34.4", B: "v1.32.1"}),
-        [("version.skew", "inventory", INFO)],
+        [("version.skew", "inventory", Severity.INFO)],
     ),
     "Kubernetes: three minor versions apart": (
         lambda: check_kubernetes_versions({A: "v1.34.4", B: "v1.31.1+k3s1"}),
-        [("version.skew", "inventory", WARN)],
+        [("version.skew", "inventory", Severity.WARN)],
     ),
-    "Kubernetes: 1.24": (lambda: check_kubernetes_versions({A: "v1.24.9"}), [("version.old", A, FAIL)]),
+    "Kubernetes: 1.24": (lambda: check_kubernetes_versions({A: "v1.24.9"}), [("version.old", A, Severity.FAIL)]),
     "Kubernetes: 1.25": (lambda: check_kubernetes_versions({A: "v1.25.0"}), []),
     "Kubernetes: unknown version": (lambda: check_kubernetes_versions({A: "v1.34.4", B: "dev"}), []),
     "instance API: not needed": (lambda: check_instance_api("1.0.2", {"etcd": False}), []),
     "instance API: enabled": (lambda: check_instance_api("1.1.0", {"etcd": True}), []),
     "instance API: disabled": (
         lambda: check_instance_api("1.1.0", {"etcd": False}),
-        [("version.instance_api", "control plane", FAIL)],
+        [("version.instance_api", "control plane", Severity.FAIL)],
     ),
     "pods: separate": (lambda: check_addresses(make_networks(k8s_1="10.1.0.0/16", k8s_2="10.2.0.0/16")), []),
     "pods: one network contains the other": (
         lambda: check_addresses(make_networks(k8s_1="10.0.0.0/8", k8s_2="10.2.0.0/16")),
-        [(OVERLAP, B, FAIL)],
+        [(OVERLAP, B, Severity.FAIL)],
     ),
     "pods: IPv4 and IPv6": (lambda: check_addresses(make_networks(k8s_1="10.1.0.0/16", k8s_2="fd00::/48")), []),
     "pods: two nodes of one cluster": (
         lambda: check_addresses(
             {A: {"pod_networks": ["10.1.0.0/24", "10.1.1.0/24"]}, B: {"pod_networks": ["10.1.0.0/16"]}}
         ),
-        [(OVERLAP, B, FAIL)],
+        [(OVERLAP, B, Severity.FAIL)],
     ),
     "pods: dual stack": (
         lambda: check_addresses(
@@ -147,7 +151,7 @@ CASES: dict[str, tuple[Callable[[], list[Finding]], Summary]] = {
     ),
     "services: in the pod network": (
         lambda: check_addresses({A: {"pod_networks": ["10.0.0.0/8"], "service_networks": ["10.96.0.0/16"]}}),
-        [(OVERLAP, A, FAIL)],
+        [(OVERLAP, A, Severity.FAIL)],
     ),
     "nodes: different addresses": (
         lambda: check_addresses({A: {"node_addresses": ["1.1.1.1"]}, B: {"node_addresses": ["1.1.1.2"]}}),
@@ -155,29 +159,32 @@ CASES: dict[str, tuple[Callable[[], list[Finding]], Summary]] = {
     ),
     "nodes: equal addresses": (
         lambda: check_addresses({A: {"node_addresses": ["1.1.1.1"]}, B: {"node_addresses": ["1.1.1.1"]}}),
-        [(SHARED, B, FAIL)],
+        [(SHARED, B, Severity.FAIL)],
     ),
     "nodes: in another pod network": (
         lambda: check_addresses({A: {"pod_networks": ["10.1.0.0/16"]}, B: {"node_addresses": ["10.1.9.9"]}}),
-        [(OVERLAP, A, FAIL)],
+        [(OVERLAP, A, Severity.FAIL)],
     ),
     "nodes: in their own pod network": (
         lambda: check_addresses({A: {"pod_networks": ["10.1.0.0/16"], "node_addresses": ["10.1.9.9"]}}),
-        [(OVERLAP, A, FAIL)],
+        [(OVERLAP, A, Severity.FAIL)],
     ),
     "clocks: none": (lambda: check_clocks({}), []),
     "clocks: only this host differs": (lambda: check_clocks({A: 500.0, B: 500.4, C: 499.0}), []),
     "clocks: at the limit": (lambda: check_clocks({A: 0.0, B: 0.0, C: 5.0}), []),
-    "clocks: ahead": (lambda: check_clocks({A: 0.0, B: 0.0, C: 5.1}), [("clock.skew", C, WARN)]),
-    "clocks: behind": (lambda: check_clocks({A: -60.0, B: 0.0, C: 0.0}), [("clock.skew", A, WARN)]),
-    "clocks: more than a minute behind": (lambda: check_clocks({A: -61.0, B: 0.0, C: 0.0}), [("clock.skew", A, FAIL)]),
+    "clocks: ahead": (lambda: check_clocks({A: 0.0, B: 0.0, C: 5.1}), [("clock.skew", C, Severity.WARN)]),
+    "clocks: behind": (lambda: check_clocks({A: -60.0, B: 0.0, C: 0.0}), [("clock.skew", A, Severity.WARN)]),
+    "clocks: more than a minute behind": (
+        lambda: check_clocks({A: -61.0, B: 0.0, C: 0.0}),
+        [("clock.skew", A, Severity.FAIL)],
+    ),
     "CA: 30 days": (lambda: check_cas({A: 30 * DAY}), []),
-    "CA: less than 30 days": (lambda: check_cas({A: 30 * DAY - 1}), [("ca.expires", A, WARN)]),
-    "CA: expired": (lambda: check_cas({A: 0}), [("ca.expires", A, FAIL)]),
+    "CA: less than 30 days": (lambda: check_cas({A: 30 * DAY - 1}), [("ca.expires", A, Severity.WARN)]),
+    "CA: expired": (lambda: check_cas({A: 0}), [("ca.expires", A, Severity.FAIL)]),
     "credential: three days": (lambda: check_credentials({A: 3 * DAY}), []),
     "credential: less than three days": (
         lambda: check_credentials({A: 3 * DAY - 1}),
-        [("credential.expires", A, WARN)],
+        [("credential.expires", A, Severity.WARN)],
     ),
     "values: none": (lambda: check_operator_values({}, ABC), []),
     "values: same keys as the role": (
@@ -208,43 +215,43 @@ CASES: dict[str, tuple[Callable[[], list[Finding]], Summary]] = {
     "values: no kubeconfig": (check_values(contexts="k8s-1", kubeConfig=""), VALUES),
     "nodes: not read": (lambda: check_nodes(A, None), []),
     "nodes: one": (lambda: check_nodes(A, ["x"]), []),
-    "nodes: none": (lambda: check_nodes(A, []), [("nodes.none", A, WARN)]),
+    "nodes: none": (lambda: check_nodes(A, []), [("nodes.none", A, Severity.WARN)]),
     "unreadable: none": (lambda: check_completeness(A, []), []),
-    "unreadable: two": (lambda: check_completeness(A, ["storage", "nodes"]), [("access.incomplete", A, WARN)]),
+    "unreadable: two": (lambda: check_completeness(A, ["storage", "nodes"]), [("access.incomplete", A, Severity.WARN)]),
     "orphans: none": (lambda: check_orphans(A, [], "etcd/etcd"), []),
     "orphans: four": (
         lambda: check_orphans(A, ["Pod a", "b", "c", "d"], "etcd/etcd"),
-        [("orphans.present", A, FAIL)],
+        [("orphans.present", A, Severity.FAIL)],
     ),
     "namespaces: active": (lambda: check_namespaces(A, {"etcd": "Active"}), []),
     "namespaces: one is terminating": (
         lambda: check_namespaces(A, {"etcd": "Active", "kb": "Terminating"}),
-        [("namespace.terminating", A, FAIL)],
+        [("namespace.terminating", A, Severity.FAIL)],
     ),
     "role: equal": (lambda: check_pod_role(A, ROLE, ROLE), []),
     "role: missing": (lambda: check_pod_role(A, None, ROLE), []),
     "role: operator not installed yet": (lambda: check_pod_role(A, ROLE, None), []),
-    "role: empty": (lambda: check_pod_role(A, [], ROLE), [("pod_role.differs", A, INFO)]),
+    "role: empty": (lambda: check_pod_role(A, [], ROLE), [("pod_role.differs", A, Severity.INFO)]),
     "pull Secrets: complete": (lambda: check_pull_secrets(A, []), []),
     "pull Secrets: one is missing": (
         lambda: check_pull_secrets(A, ["kb/x"]),
-        [("image.pull_secret_missing", A, FAIL)],
+        [("image.pull_secret_missing", A, Severity.FAIL)],
     ),
     "provisioner: not CSI": (lambda: check_provisioner(A, "s", "rancher.io/local-path", []), []),
     "provisioner: none": (
         lambda: check_provisioner(A, "s", "kubernetes.io/no-provisioner", []),
-        [("storage.cannot_provision", A, FAIL)],
+        [("storage.cannot_provision", A, Severity.FAIL)],
     ),
     "provisioner: driver installed": (lambda: check_provisioner(A, "s", "ebs.csi.aws.com", ["ebs.csi.aws.com"]), []),
     "provisioner: driver missing": (
         lambda: check_provisioner(A, "s", "ebs.csi.aws.com", ["efs.csi.aws.com"]),
-        [("storage.cannot_provision", A, FAIL)],
+        [("storage.cannot_provision", A, Severity.FAIL)],
     ),
     "excess: managed by the roles": (lambda: check_excess_permissions(A, None), []),
     "excess: none": (lambda: check_excess_permissions(A, {"account": "a/b", "excess": []}), []),
     "excess: some": (
         lambda: check_excess_permissions(A, {"account": "a/b", "excess": ["x"]}),
-        [("operator.access_excess", A, WARN)],
+        [("operator.access_excess", A, Severity.WARN)],
     ),
 }
 MESSAGES = {

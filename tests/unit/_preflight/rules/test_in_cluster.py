@@ -6,6 +6,7 @@ from collections.abc import Callable
 
 import pytest
 
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._findings.finding import Finding, Severity
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.networks import split_server
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.probe_pod import (
     parse_connect_times,
@@ -18,7 +19,6 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._preflight
     check_vantages,
     is_needed,
 )
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._report import FAIL, INFO, WARN, Finding
 from helpers.findings import Summary, make_finding_test
 
 A, B, C = "k8s-1", "k8s-2", "k8s-3"
@@ -39,29 +39,32 @@ CASES: dict[str, tuple[Callable[[], list[Finding]], Summary]] = {
     "reach: all": (lambda: check_operator_reach({A: "", B: ""}, ENDPOINTS), []),
     "reach: one is unreachable": (
         lambda: check_operator_reach({A: "", B: "i/o timeout"}, ENDPOINTS),
-        [("reach.control_plane", B, FAIL)],
+        [("reach.control_plane", B, Severity.FAIL)],
     ),
     "problem: none": (lambda: check_probe_problem(A, None), []),
     "problem: image cannot be pulled": (
         lambda: check_probe_problem(A, {"kind": "image", "image": "x", "message": "?"}),
-        [("image.cannot_pull", A, FAIL)],
+        [("image.cannot_pull", A, Severity.FAIL)],
     ),
     "problem: Pod is Pending": (
         lambda: check_probe_problem(A, {"kind": "no_answer", "image": "x", "message": "it is Pending"}),
-        [("probe.failed", A, WARN)],
+        [("probe.failed", A, Severity.WARN)],
     ),
     "trips: not measured": (lambda: check_round_trips({}), []),
-    "trips: fast": (check_trips(2.0), [("round_trip.measured", PLANES, INFO)]),
+    "trips: fast": (check_trips(2.0), [("round_trip.measured", PLANES, Severity.INFO)]),
     "trips: one pair is unreachable": (
         check_trips(2.0, unreachable=True),
-        [("round_trip.unknown", PLANES, INFO), ("round_trip.measured", PLANES, INFO)],
+        [("round_trip.unknown", PLANES, Severity.INFO), ("round_trip.measured", PLANES, Severity.INFO)],
     ),
-    "trips: equal to a heartbeat": (check_trips(100.0), [("round_trip.measured", PLANES, INFO)]),
-    "trips: more than a heartbeat": (check_trips(101.0), [("round_trip.slow", PLANES, WARN)]),
-    "trips: one of five is slow": (check_trips(1.0, 1.0, 1.0, 1.0, 300.0), [("round_trip.measured", PLANES, INFO)]),
-    "trips: most are slow": (check_trips(1.0, 150.0, 150.0), [("round_trip.slow", PLANES, WARN)]),
-    "trips: one pair is slow": (check_trips(150.0, 150.0), [("round_trip.slow", PLANES, WARN)]),
-    "trips: half an election timeout": (check_trips(500.0), [("round_trip.slow", PLANES, FAIL)]),
+    "trips: equal to a heartbeat": (check_trips(100.0), [("round_trip.measured", PLANES, Severity.INFO)]),
+    "trips: more than a heartbeat": (check_trips(101.0), [("round_trip.slow", PLANES, Severity.WARN)]),
+    "trips: one of five is slow": (
+        check_trips(1.0, 1.0, 1.0, 1.0, 300.0),
+        [("round_trip.measured", PLANES, Severity.INFO)],
+    ),
+    "trips: most are slow": (check_trips(1.0, 150.0, 150.0), [("round_trip.slow", PLANES, Severity.WARN)]),
+    "trips: one pair is slow": (check_trips(150.0, 150.0), [("round_trip.slow", PLANES, Severity.WARN)]),
+    "trips: half an election timeout": (check_trips(500.0), [("round_trip.slow", PLANES, Severity.FAIL)]),
     "all checks": (
         lambda: check_vantages(
             {"control": {"context": "control"}, "one": {"context": A}, "two": {"context": B}},
@@ -72,7 +75,11 @@ CASES: dict[str, tuple[Callable[[], list[Finding]], Summary]] = {
             },
             ENDPOINTS,
         ),
-        [("reach.control_plane", B, FAIL), ("access.missing", "two", FAIL), ("round_trip.measured", PLANES, INFO)],
+        [
+            ("reach.control_plane", B, Severity.FAIL),
+            ("access.missing", "two", Severity.FAIL),
+            ("round_trip.measured", PLANES, Severity.INFO),
+        ],
     ),
 }
 

@@ -6,6 +6,7 @@ from typing import Any
 
 import pytest
 
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._findings.finding import Severity
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._guard.places import GUARD_PORT
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.network_policies import is_selected
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.engine import PostgreSQL
@@ -16,7 +17,6 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._preflight
     check_pod_refusal,
     is_refusal,
 )
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._report import FAIL, WARN
 from helpers.findings import Cases, make_finding_test, make_message_test
 
 A = "k8s-1"
@@ -80,7 +80,7 @@ def allow(*ports: int) -> list[dict[str, int]]:
     return [{"port": port} for port in ports]
 
 
-REFUSED, ISOLATED = [("pods.refused", A, FAIL)], [("network_policy.isolates", A, WARN)]
+REFUSED, ISOLATED = [("pods.refused", A, Severity.FAIL)], [("network_policy.isolates", A, Severity.WARN)]
 OTHERS = {"matchLabels": {"app.kubernetes.io/instance": "other"}}
 SAME_CLUSTER: list[dict[str, Any]] = [{"podSelector": {}}]
 EVERYWHERE = [{"ipBlock": {"cidr": "0.0.0.0/0"}}]

@@ -5,17 +5,17 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Any
 
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._findings.finding import Finding, Severity
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._preflight.rules.releases import (
     check_installed_operators,
     check_releases,
 )
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._report import FAIL, INFO, Finding
 from helpers.findings import Cases, make_finding_test, make_message_test
 
 A = "control"
 RUN: dict[str, Any] = {"run": "host/boot/42/99/1", "minutes": 20}
-PENDING, INTERRUPTED = ("release.pending", A, FAIL), ("release.interrupted", A, INFO)
-OTHER_RELEASE, NEWER = [("operator.other_release", A, FAIL)], [("operator.newer", A, FAIL)]
+PENDING, INTERRUPTED = ("release.pending", A, Severity.FAIL), ("release.interrupted", A, Severity.INFO)
+OTHER_RELEASE, NEWER = [("operator.other_release", A, Severity.FAIL)], [("operator.newer", A, Severity.FAIL)]
 
 
 def make_release(status: str, **changed: Any) -> dict[str, Any]:
@@ -48,7 +48,7 @@ CASES: Cases = {
     "interrupted run": (lambda: check(make_release("pending-rollback", interrupted=True)), [INTERRUPTED]),
     "another run": (
         lambda: check(make_release("pending-upgrade", in_progress=RUN)),
-        [("lease.held=host/boot/42/99/1", A, FAIL)],
+        [("lease.held=host/boot/42/99/1", A, Severity.FAIL)],
     ),
     "another run, not changed yet": (lambda: check(make_release("deployed", in_progress=RUN)), []),
     "second one pending": (lambda: check(make_release("deployed"), make_release("pending-upgrade")), [PENDING]),

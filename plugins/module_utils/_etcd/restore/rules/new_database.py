@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from ...._report import FatalFinding, Finding
+from ...._findings.finding import Finding
 from .quorum_loss import QUORUM, Voter
 
 
@@ -23,7 +23,7 @@ def check_new_database(database: str, voters: Sequence[Voter], keys: int, *, was
     findings: list[Finding] = []
     if missing and not was_begun:
         findings.append(
-            FatalFinding(
+            Finding(
                 "restore.member_missing",
                 database,
                 f"not all members work ({'; '.join(missing)})",
@@ -33,7 +33,7 @@ def check_new_database(database: str, voters: Sequence[Voter], keys: int, *, was
         )
     if keys and not was_begun:
         findings.append(
-            FatalFinding(
+            Finding(
                 "restore.not_empty",
                 database,
                 f"it has {keys} keys",

@@ -10,8 +10,8 @@ from __future__ import annotations
 from collections.abc import Collection, Sequence
 from dataclasses import dataclass, replace
 
+from ...._findings.finding import Finding
 from ...._kubeblocks.rules.quorum import quorum
-from ...._report import FatalFinding, Finding
 
 # The states of a member:
 # - QUORUM: it reads with a quorum.
@@ -118,7 +118,7 @@ def _find_dangerous(members: Sequence[Voter], voters: int) -> list[Voter]:
 def _report_quorum(database: str, voters: Sequence[Voter]) -> Finding:
     """Return the refusal to restore an etcd that still has a quorum."""
     members = ", ".join(str(voter) for voter in voters if voter.state == QUORUM)
-    return FatalFinding(
+    return Finding(
         "restore.quorum",
         database,
         f"it has a quorum: {members} can read and write",
@@ -129,7 +129,7 @@ def _report_quorum(database: str, voters: Sequence[Voter]) -> Finding:
 
 def _report_unclear(voter: Voter) -> Finding:
     """Return the refusal to restore an etcd while it is unclear whether this member has a quorum."""
-    return FatalFinding(
+    return Finding(
         "restore.unclear",
         voter.context,
         f"the state of {voter.pod} is not clear: {voter.reason}",
@@ -140,7 +140,7 @@ def _report_unclear(voter: Voter) -> Finding:
 
 def _report_majority(database: str, responding: Sequence[Voter], voters: Sequence[Voter]) -> Finding:
     """Return the refusal to restore an etcd of which enough voters respond to elect a leader."""
-    return FatalFinding(
+    return Finding(
         "restore.majority",
         database,
         f"{len(responding)} of {len(voters)} members respond: {', '.join(map(str, responding))}",
@@ -152,7 +152,7 @@ def _report_majority(database: str, responding: Sequence[Voter], voters: Sequenc
 def _report_no_survivor(database: str, voters: Sequence[Voter]) -> Finding:
     """Return the refusal to continue an etcd in which no member runs."""
     reasons = "; ".join(f"{voter}: {voter.reason or 'it does not respond'}" for voter in voters)
-    return FatalFinding(
+    return Finding(
         "restore.no_survivor",
         database,
         f"no member runs ({reasons})",
@@ -165,7 +165,7 @@ def _report_no_survivor(database: str, voters: Sequence[Voter]) -> Finding:
 def _report_names(database: str, lost: Sequence[str], given_up: Collection[str]) -> Finding:
     """Return the refusal to restore an etcd if the members named to be given up are not exactly the lost members."""
     named = f"you named {', '.join(sorted(given_up))}" if given_up else "you have not named them"
-    return FatalFinding(
+    return Finding(
         "restore.names",
         database,
         f"these members would be given up: {', '.join(lost) or 'none'}; {named}",
@@ -176,7 +176,7 @@ def _report_names(database: str, lost: Sequence[str], given_up: Collection[str])
 
 def _report_connected(voter: Voter) -> Finding:
     """Return the refusal to give up a member whose cluster neither responds nor is marked."""
-    return FatalFinding(
+    return Finding(
         "restore.not_marked",
         voter.context,
         f"it does not respond, and is not marked as unavailable, but {voter.pod} is there",
@@ -187,7 +187,7 @@ def _report_connected(voter: Voter) -> Finding:
 
 def _report_start(voter: Voter) -> Finding:
     """Return the refusal to give up a member that cannot be stopped, and could start with old data at any time."""
-    return FatalFinding(
+    return Finding(
         "restore.not_marked",
         voter.context,
         f"its API server responds, but {voter.pod} cannot be stopped ({voter.reason})",

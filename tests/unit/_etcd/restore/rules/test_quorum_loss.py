@@ -93,7 +93,7 @@ def test_lost_clusters_must_be_marked() -> None:
     Clusters that respond need no mark, because their Pods can be stopped.
     """
     findings = check_restore("db/one", make_voters((ALONE, LOST, LOST), cut_off=False), ("etcd-1", "etcd-2"))
-    assert [(finding.id, finding.context) for finding in findings] == [
+    assert [(finding.id, finding.subject) for finding in findings] == [
         ("restore.not_marked", "k8s-1"),
         ("restore.not_marked", "k8s-2"),
     ]
@@ -120,7 +120,7 @@ def test_lost_members_that_may_start(name: str) -> None:
     lost, expected = STARTS[name]
     voters = [Voter(f"etcd-{n}", context, LOST, may_start=starts) for n, (context, starts) in enumerate(lost, 1)]
     findings = check_restore("db/one", [Voter("etcd-0", "k8s-0", ALONE), *voters], find_lost(voters))
-    assert [(finding.id, finding.context) for finding in findings] == [
+    assert [(finding.id, finding.subject) for finding in findings] == [
         ("restore.not_marked", context) for context in expected
     ]
 
@@ -135,7 +135,7 @@ def test_members_that_were_given_up_before() -> None:
     names = find_lost(members)
     assert check_restore("db/one", members, names) == []
     findings = check_restore("db/one", members, names, former=("etcd-3", "etcd-4"))
-    assert [finding.context for finding in findings] == ["k8s-1", "k8s-2"]
+    assert [finding.subject for finding in findings] == ["k8s-1", "k8s-2"]
     # The peers that the survivor knows count more than the record of restores.
     members[0] = replace(members[0], peers=("etcd-0", "etcd-1", "etcd-2", "etcd-3", "etcd-4"))
     assert check_restore("db/one", members, names, former=("etcd-1", "etcd-2", "etcd-3", "etcd-4")) == []

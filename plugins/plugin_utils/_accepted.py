@@ -1,0 +1,23 @@
+"""Read which findings a person has accepted, from the two variables for that."""
+
+from __future__ import annotations
+
+from collections.abc import Container
+from typing import Any
+
+from ansible.module_utils.common.validation import check_type_list
+from ansible.parsing.dataloader import DataLoader
+from ansible.utils.vars import load_extra_vars
+
+LASTING = "kubeblocks_accept"
+ONCE = "kubeblocks_accept_once"
+
+
+def parse_ids(value: Any) -> list[str]:
+    """Return the ids in a list, or in a text with commas between them. Raises TypeError for any other value."""
+    return [str(each).strip() for each in check_type_list(value or [])]
+
+
+def is_once_in_inventory(variables_of_host: Container[str]) -> bool:
+    """Return whether a host's entry in ``hostvars`` has ``kubeblocks_accept_once``, and not from the command line."""
+    return ONCE in variables_of_host and ONCE not in load_extra_vars(DataLoader())
