@@ -12,7 +12,7 @@ from typing import Any
 
 from jinja2 import Environment, FileSystemLoader, StrictUndefined
 
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._health.rules.overview import add_warnings
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._status.rules.overview import add_warnings
 
 _TEMPLATES = Path(__file__).parents[2] / "roles" / "report" / "templates"
 

@@ -5,20 +5,20 @@ DOCUMENTATION:
   version_added: 0.1.0
   description:
     - With a warning, the verdict is no longer C(well).
-  positional: lines
+  positional: findings
   options:
     _input:
       description: The C(overview) of M(kubeblocks.multicluster.status_info).
       type: dict
       required: true
-    lines:
-      description: The warnings.
+    findings:
+      description: The warnings, such as the C(findings) of M(kubeblocks.multicluster.mesh_info).
       type: list
-      elements: str
+      elements: dict
       required: true
 
 EXAMPLES: |
-  overview: "{{ status.overview | kubeblocks.multicluster.with_warnings(mesh.problems) }}"
+  overview: "{{ status.overview | kubeblocks.multicluster.with_warnings(mesh.findings) }}"
 
 RETURN:
   _value:

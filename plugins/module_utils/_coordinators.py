@@ -8,14 +8,17 @@ from functools import partial
 from typing import Any
 
 from ._contexts import Contexts
-from ._engines import ENGINES, choose_database, get_engine
+from ._engines import ETCD, POSTGRESQL, choose_database, get_engine
+from ._etcd.store import EtcdStore
 from ._kube.client import Client
 from ._kube.errors import ModuleError
 from ._kubeblocks.clusters import cluster_path, list_clusters, split_databases
-from ._kubeblocks.engine import Dependence
 from ._kubeblocks.marks import read_unavailable_contexts
 from ._kubeblocks.store import Store
 from ._module import Module
+from ._postgresql import remains
+from ._postgresql.rules.checks import check_etcd_version
+from ._postgresql.rules.setup import get_setup
 
 
 def open_store(module: Module, control: Client, key: str) -> Store | None:
@@ -30,43 +33,37 @@ def open_store(module: Module, control: Client, key: str) -> Store | None:
         return None
     database = choose_database(cluster, {"namespace": namespace, "name": name, "component": ""})
     marked = read_unavailable_contexts(control, module.params["operator_namespace"])
-    engine = get_engine(database.definition)
-    connect = engine.require(engine.parts.open_store, database, "keep the keys of another database in")
-    return connect(Contexts(module.params).clients(), database, marked)
+    if get_engine(database.definition) is not ETCD:
+        raise ModuleError(
+            f"{key}: cannot keep the keys of a PostgreSQL in it, because it is no etcd. Correct postgresql_etcd."
+        )
+    return EtcdStore(Contexts(module.params).clients(), database, marked)
 
 
-def list_dependents(control: Client, key: str = "") -> list[tuple[Dependence, Mapping[str, Any]]]:
-    """Read the Clusters of the control plane, and return the databases whose coordinator is ``key``.
+def list_dependents(control: Client, key: str = "") -> list[Mapping[str, Any]]:
+    """Read the Cluster of each PostgreSQL that uses the etcd ``key``, or of every PostgreSQL if ``key`` is empty.
 
-    ``key`` is ``namespace/name``, and by default any coordinator counts. Each database is a pair of its engine's
-    ``Dependence`` and its Cluster.
+    Raises ApiError, and ModuleError if a Cluster has no valid setup.
     """
     return select_dependents(list_clusters(control), key)
 
 
-def select_dependents(
-    clusters: Mapping[str, Mapping[str, Any]], key: str = ""
-) -> list[tuple[Dependence, Mapping[str, Any]]]:
-    """Return those databases among these Clusters whose coordinator is ``key``.
+def select_dependents(clusters: Mapping[str, Mapping[str, Any]], key: str = "") -> list[Mapping[str, Any]]:
+    """Return those Clusters that are a PostgreSQL with the etcd ``key``, or with any etcd if ``key`` is empty.
 
-    ``key`` and the keys of ``clusters`` are ``namespace/name``. By default any coordinator counts. Each database is a
-    pair of its engine's ``Dependence`` and its Cluster.
+    ``clusters`` are by ``namespace/name``. Raises ModuleError if a Cluster has no valid setup.
     """
-    found = []
-    for database in split_databases(clusters, tuple(engine.definition for engine in ENGINES)).supported:
-        dependence = get_engine(database.definition).parts.dependence
-        cluster = clusters[f"{database.namespace}/{database.name}"]
-        if dependence and key in ("", dependence.get_coordinator(cluster)):
-            found.append((dependence, cluster))
-    return found
+    databases = split_databases(clusters, (POSTGRESQL.definition,)).supported
+    found = [clusters[f"{database.namespace}/{database.name}"] for database in databases]
+    return [cluster for cluster in found if key in ("", get_setup(cluster).etcd)]
 
 
 def require_usable_version(control: Client, key: str, version: str) -> None:
     """Raise ModuleError if a database that depends on the coordinator ``key`` could not use this version of it."""
     lines = [
         f"{cluster['metadata']['namespace']}/{cluster['metadata']['name']} uses {finding}"
-        for dependence, cluster in list_dependents(control, key)
-        for finding in dependence.check_version(cluster, version)
+        for cluster in list_dependents(control, key)
+        for finding in check_etcd_version(get_setup(cluster), version)
     ]
     if lines:
         raise ModuleError("\n  ".join([f"{key}: cannot update it to {version}, and nothing was changed:", *lines]))
@@ -78,6 +75,4 @@ def delete_remains(module: Module, control: Client, is_meant: Callable[[str], bo
     Only the databases whose ``namespace/name`` is accepted by ``is_meant`` count, and only if they have no Pod and no
     volume left. Returns the ``namespace/name`` of each. In check mode, nothing is deleted.
     """
-    stores = partial(open_store, module, control)
-    parts = [engine.parts.dependence for engine in ENGINES if engine.parts.dependence]
-    return [key for part in parts for key in part.delete_remains(module, control, stores, is_meant)]
+    return remains.delete_remains(module, control, partial(open_store, module, control), is_meant)

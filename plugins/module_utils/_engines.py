@@ -1,12 +1,9 @@
 # Private to this collection.
-"""List the database engines, and find out which engine and which database a Cluster has.
-
-No other general code imports an engine.
-"""
+"""List the two database engines, and find out which engine and which database a Cluster has."""
 
 from __future__ import annotations
 
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from typing import Any
 
@@ -18,12 +15,14 @@ from ._kubeblocks.engine import Engine
 from ._kubeblocks.members import list_member_pods
 from ._kubeblocks.rules.cluster_object import parse_database
 from ._kubeblocks.rules.database import COMPONENT_LABEL, Database
-from ._kubeblocks.rules.links import Link
 from ._kubeblocks.rules.tls import Copy
-from ._module import Module
 from ._postgresql.engine import PostgreSQL
+from ._postgresql.patroni import dismiss
+from ._postgresql.remains import list_etcds
 
-ENGINES: list[Engine] = [Etcd(), PostgreSQL()]
+ETCD = Etcd()
+POSTGRESQL = PostgreSQL()
+ENGINES: tuple[Engine, ...] = (ETCD, POSTGRESQL)
 
 
 def find_engine(definition: str) -> Engine | None:
@@ -55,21 +54,15 @@ def list_tls_copies(control: Client, operator_namespace: str) -> list[Copy]:
     this collection has created it, and only gets the files of the coordinator that was recorded for it in
     ``operator_namespace``.
     """
-    clusters, copies = list_clusters(control), list[Copy]()
+    clusters = list_clusters(control)
+    coordinators = list_etcds(control, operator_namespace)
+    copies = []
     for engine in ENGINES:
-        dependence = engine.parts.dependence
-        created = dependence.list_created(control, operator_namespace) if dependence else {}
-        for each in split_databases(clusters, (engine.definition,)).supported:
-            if each.component == engine.name and (each.key in created or not dependence):
-                sources = (each.key, created.get(each.key))
-                copies += [copy for copy in engine.list_tls_copies(clusters[each.key]) if copy.source in sources]
+        for database in split_databases(clusters, (engine.definition,)).supported:
+            if database.component == engine.name and (engine is ETCD or database.key in coordinators):
+                sources = (database.key, coordinators.get(database.key))
+                copies += [copy for copy in engine.list_tls_copies(clusters[database.key]) if copy.source in sources]
     return copies
-
-
-def read_links(control: Client, operator_namespace: str) -> dict[str, Sequence[Link]]:
-    """Read the links of all databases that need any from the control plane, by the ``namespace/name`` of each."""
-    readers = [engine.parts.read_links for engine in ENGINES if engine.parts.read_links]
-    return {key: links for read in readers for key, links in read(control, operator_namespace).items()}
 
 
 def guess_databases(params: Mapping[str, Any]) -> dict[Engine, Database]:
@@ -141,29 +134,14 @@ def dismiss_members(client: Client, key: str) -> None:
     ``key`` is the ``namespace/name`` of the Cluster. This deletes no Pod. Raises ApiError.
     """
     namespace, _slash, name = key.partition("/")
-    for engine in ENGINES:
-        for pod in list_member_pods(client, namespace, name, engine.name) if engine.parts.dismiss else ():
-            dismiss_member(client, pod["metadata"])
+    for pod in list_member_pods(client, namespace, name, POSTGRESQL.name):
+        dismiss_member(client, pod["metadata"])
 
 
 def dismiss_member(client: Client, metadata: Mapping[str, Any]) -> None:
     """Let the Pod with this metadata stop without waiting for its turn, once it is deleted.
 
-    Any Pod may be given. Nothing happens unless it is a member of an engine whose members take turns.
+    Any Pod may be given. Nothing happens unless it is a member of a PostgreSQL, which takes turns.
     """
-    component = (metadata.get("labels") or {}).get(COMPONENT_LABEL)
-    for engine in ENGINES:
-        if engine.name == component and engine.parts.dismiss:
-            engine.parts.dismiss(client, metadata["namespace"], metadata["name"])
-
-
-def prepare_return(
-    module: Module, control: Client, clients: Mapping[str, Client], returning: Collection[str] = ()
-) -> list[str]:
-    """Let each engine prepare its members for the return of marked clusters, and return the changed members.
-
-    This is called before the mesh is connected, and again before the marks of the contexts ``returning`` are removed.
-    etcd, for example, sets the data from before a restore aside. See ``Returning.prepare``.
-    """
-    parts = [engine.parts.returning for engine in ENGINES if engine.parts.returning]
-    return [member for part in parts for member in part.prepare(module, control, clients, returning)]
+    if (metadata.get("labels") or {}).get(COMPONENT_LABEL) == POSTGRESQL.name:
+        dismiss(client, metadata["namespace"], metadata["name"])

@@ -127,7 +127,7 @@ def _may_have_clients(module: Module, control: Client, key: str) -> bool:
     Each client of a coordinator controls the databases that use it. So a coordinator only gets a client certificate if
     the risk ``tls.client`` is accepted for it.
     """
-    names = ["{namespace}/{name}".format(**each["metadata"]) for _dependence, each in list_dependents(control, key)]
+    names = ["{namespace}/{name}".format(**each["metadata"]) for each in list_dependents(control, key)]
     if not names or f"tls.client={key}" in module.params["accept"]:
         return True
     module.warn(

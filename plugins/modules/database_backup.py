@@ -151,9 +151,14 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._backup.ru
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._contexts import Contexts
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._engines import (
+    POSTGRESQL,
     choose_database,
     get_engine,
     read_cluster,
+)
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.snapshot import (
+    BackupSource,
+    choose_backup_source,
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._execute import run_module
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.cluster_info import require_cluster_uid
@@ -165,11 +170,11 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblock
     find_copied_cluster,
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.context_record import read_record
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.engine import BackupSource
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.marks import read_unavailable_contexts
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.members import DATABASE_OPTIONS
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.database import Database
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.backups import back_up
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._run import get_author
 
 ARGUMENT_SPEC: dict[str, Any] = {
@@ -193,7 +198,7 @@ def run(module: Module) -> dict[str, Any]:
     cluster, marked, record = _read_control_plane(module, Contexts(module.params))
     database = choose_database(cluster, module.params)
     uids = {context: entry["uid"] for context, entry in record.items()}
-    if back_up := get_engine(database.definition).parts.back_up_itself:
+    if get_engine(database.definition) is POSTGRESQL:  # its members write to the store themselves
         return back_up(module, cluster, marked, uids)
     return _save_snapshot(module, database, marked, uids)
 
@@ -209,8 +214,7 @@ def _save_snapshot(
     store = open_store(params)
     key = make_database_key(database.namespace, database.name, database.component)
     earlier, sizes = list_backups(store, key)  # first, so that a missing permission is found before the snapshot
-    engine = get_engine(database.definition)
-    source = engine.require(engine.parts.backup, database, "back up")(module, database, marked, uids)
+    source = choose_backup_source(module, database, marked, uids)
     # By the clock of the cluster, because that of this host may be wrong, and backups are ordered and deleted by time.
     now = datetime.datetime.now(datetime.UTC) + datetime.timedelta(seconds=source.client.clock_offset or 0)
     time = now.strftime(TIME_FORMAT)

@@ -95,7 +95,11 @@ from typing import Any
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._cluster_mesh.agents import read_overdue_time
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._cluster_mesh.collect import NAMESPACE
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._contexts import CONTEXTS_OPTION, Contexts
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._engines import ENGINES, list_databases
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._engines import (
+    ENGINES,
+    POSTGRESQL,
+    list_databases,
+)
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._execute import run_module
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube import lines
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.client import Client
@@ -123,6 +127,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblock
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules import prometheus
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.tls import read_expiry
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import AUTH_OPTIONS, Module
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.exporter import list_exporters
 
 ARGUMENT_SPEC: dict[str, Any] = {
     **AUTH_OPTIONS,
@@ -196,13 +201,8 @@ def _has_operator(client: Client, bodies: Sequence[Body]) -> bool:
 
 def _list_exporters(context: str, clusters: Mapping[str, Body], image: str) -> list[Body]:
     """Return the Deployments of the exporters that the databases of these Clusters need in one data plane."""
-    return [
-        body
-        for engine in ENGINES
-        if engine.parts.list_exporters
-        for database in split_databases(clusters, (engine.definition,)).supported
-        for body in engine.parts.list_exporters(clusters[database.key], context, image)
-    ]
+    databases = split_databases(clusters, (POSTGRESQL.definition,)).supported
+    return [body for database in databases for body in list_exporters(clusters[database.key], context, image)]
 
 
 def _list_policies(context: str, clusters: Mapping[str, Body], namespace: str) -> list[Body]:

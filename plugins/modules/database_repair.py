@@ -130,8 +130,7 @@ def run(module: Module) -> dict[str, Any]:
     """
     database = read_database(module.client(), module.params)
     database.line.require(database.key, REPAIR)
-    engine = get_engine(database.definition)
-    return engine.require(engine.parts.repair, database, "repair")(module, database)
+    return get_engine(database.definition).repair(module, database)
 
 
 def main() -> None:

@@ -112,10 +112,12 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._backup.ru
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._coordinators import list_dependents
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._engines import (
+    POSTGRESQL,
     choose_database,
     get_engine,
     read_database,
 )
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.engine import restore_etcd
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._execute import run_module
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._findings.finding import Finding
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.client import Client
@@ -124,6 +126,8 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.line
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.clusters import cluster_path
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.members import DATABASE_OPTIONS
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import AUTH_OPTIONS, Module
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql import alone
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.setup import get_setup
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._report import format_size, format_table
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._run_lock import LEASE_OPTIONS
 
@@ -162,11 +166,12 @@ def run(module: Module) -> dict[str, Any]:
         _show_backups(module, control)
     database = read_database(control, params)
     dependents = list_dependents(control, key)
-    prefixes = [dependence.get_key_prefix(cluster) for dependence, cluster in dependents]
-    engine = get_engine(database.definition)
-    result = engine.require(engine.parts.restore, database, "restore")(module, database, prefixes)
+    if get_engine(database.definition) is POSTGRESQL:
+        result = alone.restore(module, database)
+    else:
+        result = restore_etcd(module, database, [get_setup(cluster).prefix for cluster in dependents])
     if dependents and params["backup"] and result["changed"]:
-        names = ", ".join(cluster["metadata"]["name"] for _dependence, cluster in dependents)
+        names = ", ".join(cluster["metadata"]["name"] for cluster in dependents)
         module.warn(f"{key}: the backup also has the parameters that {names} had then. Run site for the present ones.")
     after = {"source": result["source"]} if result["changed"] else {}
     return {**result, "diff": {"before": {}, "after": after}}
@@ -179,7 +184,7 @@ def _require_unused_origin(module: Module, control: Client, target: str) -> None
     The origin is read from the name of the backup.
     """
     origin = "/".join(module.params["backup"].split("_")[:2])
-    users = [cluster["metadata"]["name"] for _engine, cluster in list_dependents(control, origin)]
+    users = [cluster["metadata"]["name"] for cluster in list_dependents(control, origin)]
     if users and origin != target and _IN_USE not in module.params["accept"]:
         finding = Finding(
             _IN_USE,

@@ -145,10 +145,12 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._endpoints
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._endpoints.rules import addresses as rules
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._engines import (
+    ETCD,
     choose_database,
     get_engine,
     guess_databases,
 )
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.members import read_member_list
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._execute import run_module
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.client import Client
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.cluster_info import read_cluster_uid
@@ -315,8 +317,8 @@ def _complete_member_list(
 ) -> None:
     """Ask the first member that responds for the member list, if the leader has not returned one.
 
-    The list is added to the facts of that member's data plane as ``member_list``. Nothing is done if the engine has no
-    way to read such a list.
+    The list is added to the facts of that member's data plane as ``member_list``. Nothing is done for a
+    PostgreSQL, whose members always return the list.
     """
     answering = [
         (context, sample["pod"])
@@ -324,12 +326,12 @@ def _complete_member_list(
         for sample in entry.get("samples", [])
         if not sample["error"]
     ]
-    if not (answering and engine.parts.read_member_list):
+    if engine is not ETCD or not answering:
         return
     if any(sample["members"] for entry in data_planes.values() for sample in entry.get("samples", [])):
         return
     context, pod = answering[0]
-    data_planes[context]["member_list"] = engine.parts.read_member_list(
+    data_planes[context]["member_list"] = read_member_list(
         contexts.client(context), params["namespace"], pod, params["deadline"] / 4
     )
 

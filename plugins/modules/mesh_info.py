@@ -99,13 +99,13 @@ marked:
   returned: always
   type: list
   elements: str
-problems:
-  description: What is wrong, in a few lines.
+findings:
+  description: What is wrong, in the form that the JSON of the status has.
   returned: always
   type: list
-  elements: str
+  elements: dict
 failures:
-  description: Those problems for which somebody must act, which are certificates near their end.
+  description: Those findings for which somebody must act, which are certificates near their end.
   returned: always
   type: list
   elements: str
@@ -133,6 +133,8 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._cluster_m
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._contexts import CONTEXTS_OPTION, Contexts
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._execute import run_module
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._findings import commands
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._findings.finding import Finding, Severity
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ModuleError, get_reason
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.parallel import query_all
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.wait import wait_until
@@ -157,7 +159,7 @@ _MIN_DAYS = 30  # site and the CronJob renew certificates earlier
 def run(module: Module) -> dict[str, Any]:
     """Read and display the state of the mesh, and with the option ``wait`` wait until all clusters are connected.
 
-    Returns ``healthy``, ``links``, ``clusters``, ``marked``, ``problems``, ``failures`` and ``table``, as RETURN
+    Returns ``healthy``, ``links``, ``clusters``, ``marked``, ``findings``, ``failures`` and ``table``, as RETURN
     describes them. With ``wait``, raises ModuleError with what is still missing after the timeout.
     """
     params = module.params
@@ -211,49 +213,59 @@ def read_mesh(params: Mapping[str, Any]) -> tuple[list[MeshLink], dict[str, Any]
         "clusters": clusters,
         "marked": marked,
         "healthy": all(link.healthy for link in links),
-        "problems": [*_describe_broken(links), *warnings],
-        "failures": [line.partition(". ")[0] for line in overdue],
-        "table": [*format_matrix(members, links), *warnings],
+        "findings": [each.as_dict() for each in (*_describe_broken(links), *warnings)],
+        "failures": [each.message for each in overdue],
+        "table": [*format_matrix(members, links), *map(str, warnings)],
     }
 
 
-def _describe_broken(links: Sequence[MeshLink]) -> list[str]:
-    """Return one line that names the connections with problems, or no line if there are none."""
+def _describe_broken(links: Sequence[MeshLink]) -> list[Finding]:
+    """Return one warning that names the connections with problems, or none if there are none."""
     ends = [f"{link.source} -> {link.target}" for link in links if link.problems]
-    return [f"the mesh is broken for {shorten_list(ends)}. The output of status says why"] if ends else []
+    if not ends:
+        return []
+    message = f"it is broken for {shorten_list(ends)}"
+    return [Finding("status.mesh_link", "mesh", message, "", "The output of status says why", Severity.WARN)]
 
 
-def _describe_lost_nodes(facts: Mapping[str, MeshState]) -> list[str]:
-    """Return a line for each node that was not checked because it does not respond."""
+def _describe_lost_nodes(facts: Mapping[str, MeshState]) -> list[Finding]:
+    """Return a warning for each node that was not checked because it does not respond."""
     return [
-        f"{name}: node {node} does not respond, and was not checked"
+        Finding("status.mesh_node", name, f"node {node} does not respond, and was not checked", severity=Severity.WARN)
         for name, state in facts.items()
         for node in state.get("lost_nodes", [])
     ]
 
 
-def _describe_overdue(facts: Mapping[str, MeshState], now: float) -> list[str]:
-    """Return one line if a mesh certificate that this collection has issued is in the last quarter of its life.
+def _describe_overdue(facts: Mapping[str, MeshState], now: float) -> list[Finding]:
+    """Return one failure if a mesh certificate that this collection has issued is in the last quarter of its life.
 
     ``now`` is in seconds since the epoch.
     """
     names = [name for name, state in facts.items() if 0 < state.get("overdue", 0) <= now]
-    problem = f"a certificate of the mesh in {shorten_list(names)} has less than a quarter of its life left"
-    return [f"{problem}. Run site, which renews it, or says how to change the CA"] if names else []
+    if not names:
+        return []
+    message = f"a certificate of the mesh in {shorten_list(names)} has less than a quarter of its life left"
+    cure = "Run site, which renews it, or says how to change the CA"
+    return [Finding("status.certificate", "mesh", message, remediation=cure, command=commands.SITE)]
 
 
-def _describe_certificates(facts: Mapping[str, MeshState]) -> list[str]:
-    """Return a line for each certificate of the mesh that expires within 30 days, and so was not renewed in time.
+def _describe_certificates(facts: Mapping[str, MeshState]) -> list[Finding]:
+    """Return a warning for each certificate of the mesh that expires within 30 days, and so was not renewed in time.
 
     All clusters may disconnect when the certificates expire.
     """
-    return [
-        f"{name}: the certificate in Secret {secret} expires in {days:.0f} days, and was not renewed. With "
-        "cluster_mesh_certificates: managed, run site. Otherwise check the CronJob clustermesh-apiserver-generate-certs"
-        for name, state in facts.items()
-        for secret, days in (state.get("certificates") or {}).items()
-        if days is not None and days < _MIN_DAYS
-    ]
+    cure = (
+        "With cluster_mesh_certificates: managed, run site. Otherwise check the CronJob "
+        "clustermesh-apiserver-generate-certs"
+    )
+    findings = []
+    for name, state in facts.items():
+        for secret, days in (state.get("certificates") or {}).items():
+            if days is not None and days < _MIN_DAYS:
+                message = f"the certificate in Secret {secret} expires in {days:.0f} days, and was not renewed"
+                findings.append(Finding("status.certificate", name, message, "", cure, Severity.WARN, commands.SITE))
+    return findings
 
 
 def _select_public_facts(entry: MeshState) -> dict[str, Any]:

@@ -101,10 +101,8 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._cluster_m
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._cluster_mesh.rules import peers as rules
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._contexts import CONTEXTS_OPTION, Contexts
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._engines import (
-    dismiss_member,
-    prepare_return,
-)
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._engines import dismiss_member
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.engine import prepare_return
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._execute import run_module
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.client import Client
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.cluster_info import require_cluster_uid

@@ -324,7 +324,9 @@ def test_full_database(start: Start) -> None:
     wait_until(is_full, "it is full", pause=0.01)
     control: Any = LocalControlPlane(etcd.clients)
     running = RunningEtcd(Module({}, output=print), control, etcd.clients, etcd.database)
-    assert [line.partition(" is active")[0] for line in find_alarms(running.read_samples()[0])] == ["alarm NOSPACE"]
+    assert [line.advice.partition(" is active")[0] for line in find_alarms("db/one", running.read_samples()[0])] == [
+        "alarm NOSPACE"
+    ]
     module, observer = Module({}, output=print), Observer(etcd.clients, etcd.database, ())
     observation = await_quorum(module, observer)
     assert observation.is_full
@@ -332,4 +334,4 @@ def test_full_database(start: Start) -> None:
     assert len(lines) == 3
     assert not is_full()
     assert not await_quorum(module, observer).is_full
-    assert find_alarms(running.read_samples()[0]) == []
+    assert find_alarms("db/one", running.read_samples()[0]) == []

@@ -347,7 +347,7 @@ def test_keepers_are_paused_before_any_data_is_replaced(start: Start) -> None:
         continue_alone(replace(target, clients=etcd.clients))
     assert [list(pod.keeper) for pod in etcd.pods] == [[], *([f"{pod.name}.paused"] for pod in lost)]
     (line,) = describe_unfinished(control, NAMESPACE)
-    assert line.startswith(f"db/one: its restore from {survivor.name} has not finished")
+    assert str(line).startswith(f"db/one: its restore from {survivor.name} has not finished")
 
     for pod in lost:
         pod.has_pod = True

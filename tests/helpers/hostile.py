@@ -21,11 +21,11 @@ IMPOSTOR, SERVICE, FOREIGN, COMMAND = "aaa", "debug", "dev-team-7", "touch /tmp/
 MARK = "of-somebody-else"  # in everything that must not reach other clusters
 PASSWORD = "not-for-everybody"  # noqa: S105 - only for this test
 REFUSED = (
-    f"{HOSTILE} {IMPOSTOR}: this Pod has the labels of a member",
-    f"{HOSTILE} etcd-etcd-1: this Pod has the labels of a member",
-    f"{HOSTILE} Service {SERVICE}: it has the labels of this database",
-    f"{HOSTILE} ConfigMap dev-team-7/etcd-cluster-copy: it looks like the copy of a Cluster",
-    f"{HOSTILE} ConfigMap etcd/etcd-cluster-copy: this copy differs from the Cluster",
+    f"{HOSTILE}: Pod {IMPOSTOR} has the labels of a member",
+    f"{HOSTILE}: Pod etcd-etcd-1 has the labels of a member",
+    f"{HOSTILE}: Service {SERVICE}: it has the labels of this database",
+    f"{HOSTILE}: ConfigMap dev-team-7/etcd-cluster-copy: it looks like the copy of a Cluster",
+    f"{HOSTILE}: ConfigMap etcd/etcd-cluster-copy: this copy differs from the Cluster",
     "etcd-etcd-0: the member list has something else than URLs for it",
 )
 _NAMESPACE = ETCD["namespace"]

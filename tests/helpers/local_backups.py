@@ -9,15 +9,18 @@ from datetime import UTC, datetime
 from pathlib import Path
 from typing import Any
 
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._findings.finding import Severity
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._guard import places
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._guard.backup import backup_commands, recovery
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube import probe_pod
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql import backups, engine
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql import backups
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.patroni import inspect_member
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.restore import choose_source
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.backups import (
-    Archiving,
     check_backups,
+    describe_backups,
 )
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.members import Report
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.programs import make_command
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.settings import POSTGRESQL
 from helpers.containers import Pod
@@ -118,11 +121,15 @@ class Backups:
 
         Members that give no state are left out.
         """
-        clients, members = self.database.clients, {}
+        members = {}
         for each in self.database.clusters:
-            if state := engine._inspect_member(clients[each.context], NAMESPACE, each.member.name, 10):
-                members[each.member.name] = Archiving(**state["details"]["archiving"])
-        return check_backups(members)
+            state = inspect_member(self.database.clients[each.context], NAMESPACE, each.member.name, 10)
+            if state and isinstance(state["report"], Report) and state["report"].archiving:
+                members[each.member.name] = state["report"].archiving
+        findings = check_backups(self.database.database.key, members)
+        failures = [each.advice for each in findings if each.severity == Severity.FAIL]
+        others = [each.advice for each in findings if each.severity != Severity.FAIL]
+        return failures, [describe_backups(members), *others]
 
     def choose(self, target: float | None = None, backup: str = "latest", *accept: str) -> dict[str, Any]:
         """Choose what to restore as the playbook restore does, and return the field ``restore`` of a setup.

@@ -166,7 +166,7 @@ def test_no_pod_is_created_for_another_claim(member: Member) -> None:
 def test_pod_that_keeps_a_deleted_claim_stays(member: Member) -> None:
     def is_reported() -> bool:
         lines = keepers.check_keeper(member.client, member.database, is_marked=False)
-        return any(f"the volume claim of {MEMBER} in {CONTEXT} is being deleted" in line for line in lines)
+        return any(f"the volume claim of {MEMBER} in {CONTEXT} is being deleted" in str(line) for line in lines)
 
     assert not is_reported()
     member.client.patch(member.claim_path, HELD)
@@ -185,7 +185,7 @@ def test_member_that_was_given_up_gets_no_pod_until_its_data_is_gone(member: Mem
     client.delete(member.pod_path)
     assert member.keep() is None
     (line,) = keepers.check_keeper(client, database, is_marked=True)
-    assert line.startswith(f"the keeper in {CONTEXT} is paused for {MEMBER}: a restore has given up its data")
+    assert line.advice.startswith(f"the keeper in {CONTEXT} is paused for {MEMBER}: a restore has given up its data")
     restore["emptied"] = [MEMBER]
     assert keepers.update_pauses(module, client, database, {database.key: restore})
     assert member.keep() and keepers.check_keeper(client, database, is_marked=True) == []
@@ -246,5 +246,5 @@ def test_deleted_keeper_creates_nothing(member: Member) -> None:
     (found,) = (each for each in keepers.list_keepers(member.client) if each.key == member.database.key)
     keepers.delete_keeper(member.client, found)
     assert not any(member.client.get(object_path(body)) for body in make_keeper(member.database, CONTEXT, "", {}))
-    assert "has no keeper" in keepers.check_keeper(member.client, member.database, is_marked=False)[0]
+    assert "has no keeper" in keepers.check_keeper(member.client, member.database, is_marked=False)[0].advice
     wait_until(lambda: not is_allowed(member.keeper), "the end of its rights")

@@ -53,7 +53,7 @@ class Network:
 
     def check(self) -> str:
         """Return the problems of the links as one text, or "" if there are none."""
-        return " ".join(check_links(self.clients, list_links(self.database, self.setup)))
+        return " ".join(map(str, check_links(self.clients, self.database.key, list_links(self.database, self.setup))))
 
     def list_names(self, context: str) -> list[str]:
         """Return the names of the Services that the test's namespace has in a context."""

@@ -22,7 +22,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._guard.pla
     VERIFIED,
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.patroni import send
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.members import (
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.status import (
     find_foreign_settings,
     find_other_parameters,
 )
@@ -52,7 +52,13 @@ def test_patroni_needs_a_password(database: LocalPostgreSQL) -> None:
 def test_settings_of_an_intruder_are_shown_and_removed(database: LocalPostgreSQL) -> None:
     def read_findings() -> str:
         samples = database.read_samples()
-        return " ".join(find_foreign_settings(samples) + find_other_parameters(samples, database.setup.settings))
+        return " ".join(
+            map(
+                str,
+                find_foreign_settings("db/one", samples)
+                + find_other_parameters("db/one", samples, database.setup.settings),
+            )
+        )
 
     def list_effects() -> list[str]:
         """Return the number of the replica's ``trust`` rules, and its values of the two planted commands.
@@ -88,10 +94,12 @@ def test_settings_of_another_form_are_replaced(database: LocalPostgreSQL, plante
     primary, own, key = database.await_healthy()[0], database.setup.settings, f"{database.setup.prefix}config"
     below = own["postgresql"] | planted.get("postgresql", {})
     primary.etcd.etcdctl("put", key, json.dumps(own | planted | {"postgresql": below}))
-    wait_until(lambda: all(find_foreign_settings([each]) for each in database.read_samples()), "all have read them")
+    wait_until(
+        lambda: all(find_foreign_settings("db/one", [each]) for each in database.read_samples()), "all have read them"
+    )
     apply_parameters(database, {})
     assert json.loads(primary.etcd.etcdctl("get", key, "--print-value-only")) == own
-    assert find_foreign_settings(database.read_samples()) == []
+    assert find_foreign_settings("db/one", database.read_samples()) == []
 
 
 def test_guard_needs_a_password(database: LocalPostgreSQL) -> None:

@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.members import find_dangers
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.status import find_dangers
 from helpers.local_clients import PYTHON_DRIVERS, check_cancelled_commits, check_reported, connect_impatient
 from helpers.local_faults import cut_off, frozen, hanging_disk
 from helpers.local_postgresql import LocalPostgreSQL, make_postgresql
@@ -63,7 +63,10 @@ def test_unsafe_database_fails_the_check(tmp_path: Path) -> None:
     with make_postgresql(tmp_path, parameters={"synchronous_commit": "local"}) as database:
         database.start()
         old, *others = database.await_healthy()
-        assert all("another synchronous_commit" in line for line in find_dangers(database.read_samples()) or [""])
+        assert all(
+            "another synchronous_commit" in str(line)
+            for line in find_dangers("db/one", database.read_samples()) or [""]
+        )
         with frozen(old.member, "patroni"), cut_off(database, old):
             database.await_writes(*others)
             successors = database.read_rows(others)[-1].ended

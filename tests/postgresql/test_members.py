@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import time
 from contextlib import ExitStack
 from pathlib import Path
@@ -16,6 +17,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._guard.pla
     GUARD_SOCKET,
     PORT,
 )
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._guard.report import read_report
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.members import parse_report
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.programs import make_command
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.settings import POSTGRESQL
@@ -83,11 +85,13 @@ def test_member_reports_while_a_query_hangs(database: LocalPostgreSQL) -> None:
     The last query stands for a query that waits for a disk, which does not end at its timeout either.
     """
     primary = database.await_healthy()[0]
-    queries = ["SELECT 'answer', 42", "SET statement_timeout = 0", "SELECT 'late', pg_sleep(40)"]
-    command = make_command(commands, "report", "4", *queries)
+    queries = {"early": "SELECT 42", "patient": "SET statement_timeout = 0", "late": "SELECT pg_sleep(40)"}
+    command = make_command(commands, "report", "4", json.dumps(queries))
     client = database.clients[primary.context]
     code, output = client.execute(NAMESPACE, primary.member.name, POSTGRESQL, command, 30)
-    assert code == 0 and output.endswith("\nanswer 42\n") and parse_report(primary.member.name, output), output
+    answer = read_report(output)
+    assert code == 0 and answer and answer.answers == {"early": "42", "patient": ""}, output
+    assert parse_report(primary.member.name, answer)
     primary.query("SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE wait_event = 'PgSleep'")
 
 

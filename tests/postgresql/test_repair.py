@@ -90,7 +90,7 @@ def test_members_that_do_not_hear_the_last_one_are_not_given_up(database: LocalP
     pods = [each.member.name for each in broken]
     assert last.member.name in read_offer(database, give_up=pods)
     with cut_off(database, last):
-        wait_until(lambda: last.member.name not in str([each["details"]["heard"] for each in database.read_samples()]))
+        wait_until(lambda: last.member.name not in str([each.get("heard") for each in database.read_samples()]))
         with pytest.raises(ModuleError, match="have their data"):
             go_on_alone(database, give_up=pods)
         for each in broken:

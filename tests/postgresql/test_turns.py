@@ -12,12 +12,12 @@ from itertools import pairwise
 import pytest
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._guard.places import API_PORT, DISMISSED, LEAVING
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._health.rules.status import describe_member
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ApiError
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.members import EVICTED
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.members import read_members
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.patroni import dismiss, send
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.settings import POSTGRESQL
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._status.rules.findings import describe_member
 from helpers.local_faults import cut, cut_off, dropped, frozen, frozen_child, restart, stopped, terminating
 from helpers.local_postgresql import LocalCluster, LocalPostgreSQL
 from helpers.waiting import TIMEOUT, wait_until

@@ -13,6 +13,7 @@ import pytest
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._guard.places import PORT
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.patroni import send
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.members import get_reports
 from helpers.local_faults import (
     cut,
     cut_off,
@@ -102,7 +103,9 @@ def test_new_primary_cannot_read_a_parameter(database: LocalPostgreSQL) -> None:
     database.await_started()
     set_archive_command("/bin/true\n")
     # While Patroni writes the file, it is empty, which gives other errors.
-    wait_until(lambda: [len(each["details"]["errors"]) for each in database.read_samples(*others)] == [1, 1], "errors")
+    wait_until(
+        lambda: [len(each.errors) for each in get_reports(database.read_samples(*others)).values()] == [1, 1], "errors"
+    )
     with ExitStack() as lost:
         with dropped(members, members, PORT):
             lost.enter_context(cut_off(database, old))

@@ -16,6 +16,7 @@ import pytest
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ApiError, ModuleError
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules import objects
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.status import find_alarms
 from helpers import local_faults as faults
 from helpers.disks import DEVICE
 from helpers.local_backups import run_archived
@@ -130,7 +131,7 @@ def _list_claims(database: LocalPostgreSQL) -> set[str]:
                 claims.add(f"the metrics in {cluster.context}")
         with suppress(ApiError):
             samples += database.read_samples(cluster)
-    if any(each["linearizable"] for each in samples) and not any(each["alarm"] for each in samples):
+    if any(each["linearizable"] for each in samples) and not find_alarms("", samples):
         claims.add("status")
     return claims
 

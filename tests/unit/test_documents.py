@@ -34,6 +34,9 @@ def find_ids_in_code() -> set[str]:
     """Return the ids of all findings, by searching the modules and their utilities for strings of that form."""
     paths = [path for path in (ROOT / "plugins").rglob("*.py") if path.name != "catalog.py"]
     text = "\n".join(path.read_text() for path in paths)
+    text += "".join(
+        f'"{name}"' for name in re.findall(r"\bid: (\S+)", (ROOT / "roles/report/tasks/main.yml").read_text())
+    )
     return {
         name for name in re.findall(r'"([a-z_]+\.[a-z_]+)(?:"|={)', text) if not _NO_ID.fullmatch(name)
     } | FAILURE_DOMAINS

@@ -10,9 +10,6 @@ import pytest
 
 PLUGINS = Path(__file__).parents[2] / "plugins"
 COLLECTION = "ansible_collections.kubeblocks.multicluster.plugins."
-ENGINES = {path.parent.name for path in PLUGINS.glob("module_utils/*/engine.py")} - {
-    "_kubeblocks"
-}  # its engine.py only has the contract that engines implement
 # From the lowest layer up. Packages of one layer do not import each other.
 LAYERS: list[set[str]] = [
     {"_report", "_context_names", "_guard", "_findings"},
@@ -21,11 +18,11 @@ LAYERS: list[set[str]] = [
     {"_module"},
     {"_kubeblocks", "_helm", "_run"},
     {"_execute", "_run_lock", "_backup"},
-    ENGINES,
+    {"_etcd", "_postgresql"},
     {"_engines"},
     {"_health", "_endpoints", "_coordinators"},
     {"_failover", "_cluster_mesh"},
-    {"_preflight", "_uninstall"},
+    {"_preflight", "_uninstall", "_status"},
     {"modules"},
     {"plugin_utils"},
     {"action"},
@@ -80,11 +77,3 @@ def test_imports_only_from_lower_layers_and_without_cycles(path: Path) -> None:
 @pytest.mark.parametrize("path", [path for path in FILES if "rules" in path.parts], ids=lambda path: path.stem)
 def test_rules_do_not_import_the_client(path: Path) -> None:
     assert CLIENT not in get_all_imports(path)
-
-
-@pytest.mark.parametrize("engine", sorted(ENGINES))
-def test_only_the_list_of_engines_imports_an_engine(engine: str) -> None:
-    """Check that only ``_engines.py`` imports an engine, besides its own package and the modules with its name."""
-    users = [path for path in FILES if any(engine in target.parts for target in get_imports(path))]
-    general = [path.name for path in users if engine not in path.parts and not path.name.startswith(f"{engine[1:]}_")]
-    assert general == ["_engines.py"]

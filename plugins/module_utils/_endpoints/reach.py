@@ -199,7 +199,7 @@ def _probe_from_pod(client: Client, probe: ProbePod, targets: Sequence[Target], 
 def _probe_from_member(module: Module, engine: Engine, client: Client, pod: str, targets: Sequence[Target]) -> Times:
     """Return the connection times from the Pod of a member, or raise ApiError if it does not answer in time."""
     namespace, seconds = module.params["namespace"], module.params["deadline"] - _DEADLINE_MARGIN
-    if engine.parts.time_addresses and (times := engine.parts.time_addresses(client, namespace, pod, targets, seconds)):
+    if times := engine.time_addresses(client, namespace, pod, targets, seconds):
         return times
     command = ["env", *map("=".join, _make_environment(targets).items()), "bash", "-c", CONNECT_SCRIPT]
     return _parse_times(client.execute(namespace, pod, engine.name, command, seconds)[1], targets)

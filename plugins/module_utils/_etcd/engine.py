@@ -7,19 +7,21 @@ from collections.abc import Collection, Mapping, Sequence
 from itertools import chain
 from typing import Any
 
-from .._findings.finding import Finding
+from .._findings import commands
+from .._findings.finding import Finding, Severity
 from .._kube.client import Client
 from .._kube.parallel import query_all
 from .._kubeblocks.clusters import list_clusters, split_databases
-from .._kubeblocks.engine import Engine, Inspection, Parts, Returning, Takeover
+from .._kubeblocks.engine import Body, Clients, Engine, Result
 from .._kubeblocks.rules.database import Database
+from .._kubeblocks.rules.engine import Target, Times
 from .._kubeblocks.rules.members import MemberSample, MemberState, MemberView
 from .._kubeblocks.rules.prometheus import Source
+from .._kubeblocks.rules.tls import Copy
 from .._kubeblocks.stubs import find_missing_stub
 from .._module import Module
-from .last_log import read_start_failure
 from .leader import EtcdLeaderMove
-from .members import read_member, read_member_list, read_space
+from .members import read_member
 from .pod_settings import prepare_takeover
 from .ports import inspect_ports
 from .probe import make_member_command
@@ -32,32 +34,31 @@ from .restore.database import RestoredDatabase
 from .restore.from_backup import restore_backup
 from .role_labels import update_role_labels
 from .rules.cluster_object import ETCD
-from .rules.configuration import METRICS_PORT, get_config_map_name
+from .rules.configuration import METRICS_PORT
 from .rules.members import find_alarms, find_changed_urls, find_member_problems
 from .rules.placement import check_failure_domains, check_replicas
 from .rules.probe import parse_member_view
 from .rules.services import CLIENT_PORT, PEER_PORT
 from .rules.space import find_space_problems
-from .snapshot import choose_backup_source
-from .store import EtcdStore
 from .tls import list_copies
 from .update import is_unfinished
 
 _SECONDS = 30.0
 
 
-def _prepare_return(
-    module: Module, control: Client, clients: Mapping[str, Client], returning: Collection[str]
+def prepare_return(
+    module: Module, control: Client, clients: Mapping[str, Client], returning: Collection[str] = ()
 ) -> list[str]:
     """Set the old data of given-up members aside before their clusters return, and list these members.
 
+    This is called before the mesh is connected, and again before the marks of the contexts ``returning`` are removed.
     Raises ModuleError if an interrupted restore has to be finished first.
     """
     require_finished_restores(module, control, clients)
     return set_old_data_aside(module, control, clients, returning=returning)
 
 
-def _finish_return(module: Module, control: Client, clients: Mapping[str, Client]) -> bool:
+def finish_return(module: Module, control: Client, clients: Mapping[str, Client]) -> bool:
     """Correct the role labels of all etcds after the lost members have returned, and return whether any was wrong.
 
     Raises ModuleError if an interrupted restore is left.
@@ -66,15 +67,11 @@ def _finish_return(module: Module, control: Client, clients: Mapping[str, Client
     return update_role_labels(module, clients, split_databases(list_clusters(control), (ETCD,)).supported)
 
 
-def _inspect(clients: Mapping[str, Client], database: Database, samples: Sequence[MemberSample]) -> Inspection:
-    """Return the lines for ``status`` about open ports of an etcd, and about missing stubs."""
-    places = [name for name in clients if database.members_in(name)]
-    missing = query_all(places, lambda name: find_missing_stub(clients[name], database), _SECONDS)[0]
-    return inspect_ports(clients, database, samples)._replace(advice=[*chain(*missing.values())])
+def restore_etcd(module: Module, database: Database, prefixes: Sequence[str]) -> dict[str, Any]:
+    """Restore the backup that the options name, or else continue the etcd from its one best member.
 
-
-def _restore(module: Module, database: Database, prefixes: Sequence[str]) -> dict[str, Any]:
-    """Restore the backup that the options name, or else continue the etcd from its one best member."""
+    ``prefixes`` are those of the keys that the PostgreSQL databases have in this etcd.
+    """
     target = RestoredDatabase.from_module(module, database, prefixes)
     return restore_backup(target) if module.params["backup"] else continue_alone(target)
 
@@ -88,24 +85,38 @@ class Etcd(Engine):
     formats = FORMATS
     is_addon = True
     metrics = (Source(ETCD, "client", ETCD, number=METRICS_PORT),)
-    parts = Parts(
-        backup=choose_backup_source,
-        repair=repair_database,
-        restore=_restore,
-        open_store=EtcdStore,
-        returning=Returning(_prepare_return, _finish_return, read_start_failure),
-        takeover=Takeover(lambda _cluster, _clients: [], prepare_takeover),
-        get_config_map_name=get_config_map_name,
-        read_member_list=read_member_list,
-        read_space=read_space,
-        inspect=_inspect,
-        list_tls_copies=list_copies,
-        time_addresses=time_addresses,
-    )
 
     def read_member(self, client: Client, namespace: str, pod: str, timeout: float) -> MemberState | None:
-        """Return the state of the member in a Pod, or None if etcd does not respond yet. Raises ApiError."""
+        """Ask the member in a Pod for its state, and return None if etcd does not respond yet. Raises ApiError."""
         return read_member(client, namespace, pod, timeout)
+
+    def inspect_member(self, client: Client, namespace: str, pod: str, timeout: float) -> MemberState | None:
+        """Return the same as ``read_member``, because ``inspect`` needs nothing more from a member of etcd."""
+        return read_member(client, namespace, pod, timeout)
+
+    def inspect(self, clients: Clients, database: Database, samples: Sequence[MemberSample]) -> list[Finding]:
+        """Return findings for the data planes that lack the stub of the Cluster, or whose ports may be open."""
+        places = [name for name in clients if database.members_in(name)]
+        missing = query_all(places, lambda name: find_missing_stub(clients[name], database), _SECONDS)[0]
+        return [*chain(*missing.values()), *inspect_ports(clients, database)]
+
+    def time_addresses(
+        self, client: Client, namespace: str, pod: str, targets: Sequence[Target], seconds: float
+    ) -> Times:
+        """Measure from the member in a Pod how long a linearizable read through each target takes, in milliseconds."""
+        return time_addresses(client, namespace, pod, targets, seconds)
+
+    def list_tls_copies(self, cluster: Body) -> list[Copy]:
+        """Return the Secret with the certificates of an etcd's members, or an empty list without TLS."""
+        return list_copies(cluster)
+
+    def repair(self, module: Module, database: Database) -> Result:
+        """Replace the broken members of an etcd and free its space, and return the result of ``database_repair``."""
+        return repair_database(module, database)
+
+    def prepare_takeover(self, control: Client, clients: Clients, cluster: Body, operator_namespace: str) -> Body:
+        """Write what the Cluster of an etcd needs in a new control plane, and return the Cluster to create there."""
+        return prepare_takeover(control, clients, cluster, operator_namespace)
 
     def find_problems(self, samples: Sequence[MemberSample], replicas: int, unavailable: int) -> list[str]:
         """Return a line for each reason why the members do not form one working etcd.
@@ -114,18 +125,26 @@ class Etcd(Engine):
         """
         return find_member_problems(samples, replicas, unavailable)
 
-    def find_alarms(self, samples: Sequence[MemberSample]) -> list[str]:
-        """Return a line for each active alarm of etcd, such as ``NOSPACE``."""
-        return find_alarms(samples)
+    def find_alarms(self, key: str, samples: Sequence[MemberSample]) -> list[Finding]:
+        """Return a finding for each kind of alarm that is active in the etcd ``key``."""
+        return find_alarms(key, samples)
 
-    def find_warnings(self, samples: Sequence[MemberSample]) -> list[str]:
-        """Return a line for each member that has almost reached its quota, or is listed with an invalid URL."""
-        return find_space_problems(samples) + find_changed_urls(samples)
+    def find_warnings(self, key: str, samples: Sequence[MemberSample]) -> list[Finding]:
+        """Return warnings for members that are near their quota, and for invalid URLs in the member list."""
+        return find_space_problems(key, samples) + find_changed_urls(key, samples)
 
-    def find_unfinished_change(self, cluster: Mapping[str, Any], samples: Sequence[MemberSample]) -> list[str]:
-        """Return a line if the Cluster shows that an update to another version of etcd has not finished."""
-        line = "an update of etcd to another version was interrupted. Run site to continue it"
-        return [line] if is_unfinished(cluster) else []
+    def find_unfinished_change(
+        self, key: str, cluster: Mapping[str, Any], samples: Sequence[MemberSample]
+    ) -> list[Finding]:
+        """Return a warning if an update of the etcd ``key`` to another version was interrupted."""
+        if not is_unfinished(cluster):
+            return []
+        message = "an update of etcd to another version was interrupted"
+        return [
+            Finding(
+                "status.unfinished_change", key, message, "", "Run site to continue it", Severity.WARN, commands.SITE
+            )
+        ]
 
     def make_probe(self, pod: str, apis: Mapping[str, str]) -> list[str]:
         """Return the command with which a member checks which other members and API servers it reaches."""

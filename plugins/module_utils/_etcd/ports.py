@@ -4,12 +4,12 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import partial
 from itertools import product
 from typing import Any, TypeVar
 
-from .._findings.finding import Finding, join_findings, select_blocking
+from .._findings.finding import Finding, Severity, join_findings, select_blocking
 from .._kube.client import JSON_PATCH, Client
 from .._kube.errors import ApiError, ModuleError, get_reason
 from .._kube.network_policies import API_VERSION, KIND
@@ -28,12 +28,10 @@ from .._kube.probe_pod import (
 )
 from .._kube.wait import wait_until
 from .._kubeblocks.clusters import cluster_path
-from .._kubeblocks.engine import Inspection
 from .._kubeblocks.marks import connect_unmarked
 from .._kubeblocks.members import list_member_pods
 from .._kubeblocks.rules.cluster_object import parse_database
 from .._kubeblocks.rules.database import Database
-from .._kubeblocks.rules.members import MemberSample
 from .._kubeblocks.rules.pod_settings import adapt_pod_settings, copy_pod_settings
 from .._module import Module
 from .._report import make_line
@@ -236,11 +234,10 @@ def _try_agents(ports: _Ports, probe: str) -> str:
     return rules.CLOSED if do_listen and rules.have_kept_running(pods, ports.list_pods()) else rules.UNKNOWN
 
 
-def inspect_ports(clients: Mapping[str, Client], database: Database, _samples: Sequence[MemberSample]) -> Inspection:
-    """Return notes for ``status`` about the clusters in which the members' agents may be open to other Pods.
+def inspect_ports(clients: Mapping[str, Client], database: Database) -> list[Finding]:
+    """Return a note for ``status`` for each cluster in which the agent of KubeBlocks is not known to be closed.
 
-    ``status`` creates no Pod, so the notes come from the present NetworkPolicies and from the saved result of the last
-    check.
+    They are only notes, because somebody may have accepted them. This creates no Pod.
     """
     places = _select(clients, database)
 
@@ -248,6 +245,12 @@ def inspect_ports(clients: Mapping[str, Client], database: Database, _samples: S
         return places[context].check_policies() or rules.check_result(context, places[context].read_result())
 
     answers, errors = query_all(places, query, _SECONDS)
-    findings = join_findings([finding for found in answers.values() for finding in found])
-    unknown = [f"{name}: cannot tell whether its ports are closed: {get_reason(each)}" for name, each in errors.items()]
-    return Inspection(notes=[*map(str, findings), *unknown])
+    findings = join_findings(finding for found in answers.values() for finding in found)
+    for context, error in errors.items():
+        findings.append(
+            Finding("status.ports", context, f"cannot tell whether its ports are closed: {get_reason(error)}")
+        )
+    return [
+        replace(each, subject=database.key, message=f"{each.subject}: {each.message}", severity=Severity.INFO)
+        for each in findings
+    ]

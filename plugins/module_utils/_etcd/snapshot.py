@@ -6,16 +6,17 @@ from __future__ import annotations
 import hashlib
 import json
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
+from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
 from .._contexts import Contexts
+from .._kube.client import Client
 from .._kube.cluster_info import require_cluster_uid
 from .._kube.errors import ApiError, ModuleError
 from .._kube.exec_stream import ExecStream
 from .._kube.probe_pod import TIMEOUT_FUNCTION
 from .._kubeblocks.credentials import read_credentials
-from .._kubeblocks.engine import BackupSource
 from .._kubeblocks.rules.database import Database
 from .._module import Module
 from .etcdctl import MemberPod
@@ -177,6 +178,17 @@ def _read_parts(first: bytes, stream: ExecStream, size: int) -> Iterator[bytes]:
     if received >= size:
         stream.write(b"\n")
         yield from iter(stream.read, b"")
+
+
+@dataclass(frozen=True)
+class BackupSource:
+    """Describe the member from which a backup is taken, and how to save its data."""
+
+    client: Client  # the client of the member's cluster
+    # These fields of the manifest are known before the backup. See Backup in _backup/rules/manifest.py.
+    facts: Mapping[str, Any]
+    # This writes the backup to a path, and returns the other fields, at least ``size`` and ``sha256``.
+    save: Callable[[Path], Mapping[str, Any]]
 
 
 def choose_backup_source(

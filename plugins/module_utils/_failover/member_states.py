@@ -6,7 +6,8 @@ from __future__ import annotations
 from functools import partial
 from typing import Any
 
-from .._engines import get_engine
+from .._engines import ETCD, get_engine
+from .._etcd.last_log import read_start_failure
 from .._kube.errors import ApiError
 from .._kubeblocks.clusters import get_volume_templates
 from .._kubeblocks.keeper_pod import has_ended
@@ -56,14 +57,14 @@ def _read_traces(plan: FailoverPlan, context: str, database: Database, pod: str)
     recorded = plan.state.marks.get(context, {}).get("databases", {}).get(database.key)
     names = [f"{template}-{pod}" for template in get_volume_templates(plan.health.databases, database)]
     claims = [client.get(f"{namespace_path}/persistentvolumeclaims/{name}") for name in names]
-    returning = get_engine(database.definition).parts.returning
+    is_etcd = get_engine(database.definition) is ETCD
     return MemberTraces(
         pod="" if pod_body is None else "ended" if has_ended(pod_body) else "there",
         claims=["" if claim is None else str(claim["status"].get("phase")) for claim in claims],
         # If the mark does not list the database, the member is assumed to have existed. In a new cluster it never did.
         was_recorded=not plan.state.is_replaced(context) and (recorded is None or pod in recorded.get("pods", [])),
         is_former=_is_former(plan, context, database),
-        last_message=returning.read_start_failure(client, pod_body) if pod_body and returning else "",
+        last_message=read_start_failure(client, pod_body) if pod_body and is_etcd else "",
     )
 
 

@@ -6,7 +6,7 @@ from __future__ import annotations
 from collections.abc import Collection, Mapping, Sequence
 
 from .._contexts import Contexts
-from .._engines import ENGINES, list_tls_copies, read_links
+from .._engines import list_tls_copies
 from .._health.observe import is_stable
 from .._health.rules.verdict import HOST
 from .._kube.client import Client
@@ -21,6 +21,8 @@ from .._kubeblocks.rules.links import Link
 from .._kubeblocks.rules.operator import token_key
 from .._kubeblocks.tls import update_copies
 from .._module import Module
+from .._postgresql.links import read_links
+from .._postgresql.rotation import update_returned
 from .member_states import read_member_states
 from .plan import FailoverPlan, make_control_plane_client
 from .rules.orphans import CLAIM_KIND, Orphan
@@ -42,8 +44,7 @@ def reconnect(module: Module, control: Client, clients: Mapping[str, Client], re
         return False
     is_changed = update_copies(module, returned, list_tls_copies(control, namespace))
     is_changed |= _update_links(module, verified, read_links(control, namespace))
-    for update in filter(None, (engine.parts.update_returned for engine in ENGINES)):
-        is_changed |= update(module, returned)
+    is_changed |= update_returned(module, returned)
     return is_changed
 
 

@@ -12,9 +12,12 @@ from datetime import UTC, datetime
 from typing import Any
 
 from .._engines import (
+    ETCD,
+    POSTGRESQL,
     find_engine,
     list_databases,
 )
+from .._etcd.rules.configuration import get_config_map_name
 from .._kube.client import Client
 from .._kube.errors import ModuleError, get_reason
 from .._kube.objects import collection_path, object_path
@@ -24,12 +27,12 @@ from .._kube.wait import wait_until
 from .._kubeblocks.cluster_copies import list_copies
 from .._kubeblocks.clusters import Databases, list_clusters
 from .._kubeblocks.definitions import wait_for_definition
-from .._kubeblocks.engine import Parts
 from .._kubeblocks.rules.cluster_object import parse_database
 from .._kubeblocks.rules.database import OWNER_KINDS, Database
 from .._kubeblocks.rules.services import STAND_IN_LABEL
 from .._kubeblocks.tls import recover_files
 from .._module import Module
+from .._postgresql.engine import check_takeover
 from .orphans import list_kubeblocks_objects, retry_on_conflict
 from .rules import takeover as rules
 
@@ -80,7 +83,7 @@ def create_clusters(
             continue
         try:
             engine = find_engine(database.definition)
-            if engine and engine.parts.takeover and (reasons := engine.parts.takeover.check(cluster, clients)):
+            if engine is POSTGRESQL and (reasons := check_takeover(cluster, clients)):
                 problems[key] = "; ".join(reasons)
                 continue
             if not module.check_mode:
@@ -114,9 +117,8 @@ def _create(
     """
     cluster = copy["cluster"]
     engine = find_engine(database.definition or database.component)
-    parts = engine.parts if engine else Parts()
-    if parts.takeover:
-        cluster = parts.takeover.prepare(control, clients, cluster, module.params["operator_namespace"])
+    if engine:
+        cluster = engine.prepare_takeover(control, clients, cluster, module.params["operator_namespace"])
     definition = parse_database(cluster, database.component).definition or database.component
     wait_for_definition(module, control, definition, _OPERATOR_SECONDS)
     if control.get(f"/api/v1/namespaces/{database.namespace}") is None:
@@ -124,8 +126,9 @@ def _create(
     if engine and engine.list_tls_copies(cluster):
         recover_files(control, clients, database)
     config_maps = f"/api/v1/namespaces/{database.namespace}/configmaps"
-    name, data = parts.get_config_map_name(database.name) if parts.get_config_map_name else "", copy["configuration"]
-    if name and data and control.get(f"{config_maps}/{name}") is None:
+    name = get_config_map_name(database.name)
+    data = copy["configuration"]
+    if engine is ETCD and data and control.get(f"{config_maps}/{name}") is None:
         control.create(config_maps, {"metadata": {"name": name, "labels": dict(OWN_LABELS)}, "data": data})
     control.create(collection_path(cluster["apiVersion"], cluster["kind"], database.namespace), cluster)
 

@@ -11,7 +11,8 @@ from dataclasses import asdict, replace
 from typing import Any, NamedTuple
 
 from .._contexts import Contexts
-from .._engines import ENGINES, dismiss_member, prepare_return
+from .._engines import dismiss_member
+from .._etcd.engine import finish_return, prepare_return
 from .._findings.finding import Finding, select_blocking
 from .._health.control_plane_probe import ControlPlaneProbe
 from .._health.observe import format_verdicts
@@ -26,6 +27,7 @@ from .._kubeblocks.keepers import delete_keeper, list_keepers
 from .._kubeblocks.marks import read_unavailable_contexts, write_marks
 from .._kubeblocks.rules.marks import STATE_UNMARKING
 from .._module import Module
+from .._postgresql.home import move_all_home
 from .admission_policy import update_policy
 from .member_states import describe_changes_while_marked, remove_ended_pods
 from .operator_state import select_reachable
@@ -114,11 +116,8 @@ def unmark_contexts(module: Module) -> dict[str, Any]:
     if not module.check_mode:
         _require_voting_members(plan)
     unmarked = {name: client for name, client in clients.items() if name not in plan.marked_after}
-    for engine in ENGINES:
-        if engine.parts.returning:
-            result["changed"] |= engine.parts.returning.finish(module, control_plane, unmarked)
-    for home in (engine.parts.home for engine in ENGINES if engine.parts.home):
-        result["changed"] |= home.move_all(module)
+    result["changed"] |= finish_return(module, control_plane, unmarked)
+    result["changed"] |= move_all_home(module)
     return result
 
 

@@ -61,12 +61,17 @@ class Finding:
         }
 
     def __str__(self) -> str:
-        text = f"{self.subject}: {self.message}"
+        if catalog.find_kind(self.id) in catalog.STATUS:  # nobody has to type these ids
+            return f"{self.subject}: {self.advice}"
+        return f"{self.subject}: {self.advice}. [{self.id}]"
+
+    @property
+    def advice(self) -> str:
+        """Return the message, the impact and the remedy as one text, without the subject and the id."""
+        text = self.message
         for sentence in filter(None, [self.impact[:1].upper() + self.impact[1:], self.remediation]):
             text += f" {sentence}" if text.endswith("?") else f". {sentence}"
-        if catalog.find_kind(self.id) in catalog.STATUS:  # nobody has to type these ids
-            return text
-        return f"{text}. [{self.id}]"
+        return text
 
 
 def advise(

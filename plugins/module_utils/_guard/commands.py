@@ -17,8 +17,9 @@ import subprocess
 import sys
 import threading
 import time
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping
 from contextlib import closing, contextmanager, suppress
+from dataclasses import replace
 from functools import partial
 from http import HTTPStatus
 from http.client import HTTPConnection, HTTPException, HTTPSConnection
@@ -30,6 +31,7 @@ from .metrics import describe_archiving
 from .passwords import list_passwords
 from .patroni.patroni_api import make_authorization, reload
 from .places import API_PORT, GUARD_SOCKET, HELD, HOLD_CHANNEL, HOLD_LOCK, HOLD_SECONDS, STOP, VOLUME
+from .report import MemberReport, format_report
 
 _REACH_SECONDS, _BLOCKED_SECONDS = 2.0, 5.0
 _REPORT_TIMEOUTS = 2.5  # a whole report may take this many times the timeout of a single answer
@@ -143,68 +145,85 @@ def _ask_all(questions: Mapping[str, Callable[[], str]], seconds: float) -> dict
     return dict(answers)
 
 
-def _say_container() -> None:
-    """Print a line for each fact about this container, such as its name, its free space and whether it is held."""
-    _say("name", places.get_name())
-    _say("definition", os.environ[places.DEFINITION_VARIABLE])
+def _describe_container() -> MemberReport:
+    """Return a report with the facts of this container, such as its name, its free space and whether it is held."""
     names = {name.strip() for name in places.read_processes("comm").values()}
-    if places.REFUSED in names:
-        _say("refused")
-    if STOP.exists():
-        _say("held")
-        if HELD in names and "postgres" not in names:
-            _say("stopped")
-    if segment := places.find_startup_segment():
-        _say("segment", segment)
+    is_held = STOP.exists()
+    copy_error = ""
     with suppress(OSError):
-        _say("copy_error", places.COPY_ERROR.read_text())
+        copy_error = places.COPY_ERROR.read_text()
+    space = {}
     with suppress(OSError):
-        space = shutil.disk_usage(VOLUME)
-        _say(f"free {space.free}\ncapacity {space.used + space.free}")
+        usage = shutil.disk_usage(VOLUME)
+        space = {"free": usage.free, "capacity": usage.used + usage.free}
+    return MemberReport(
+        name=places.get_name(),
+        definition=os.environ[places.DEFINITION_VARIABLE],
+        is_refused=places.REFUSED in names,
+        is_held=is_held,
+        is_stopped=is_held and HELD in names and "postgres" not in names,
+        segment=places.find_startup_segment(),
+        copy_error=copy_error,
+        space=space,
+    )
 
 
-def _say_state(seconds: float, targets: Mapping[str, str]) -> None:
-    """Print whether each URL in ``targets`` responds, what Patroni and the guard say, and the container's facts."""
-    paths = {"patroni": "patroni", "cluster": "cluster", "config": "config", "guard": "state"}
-    questions = {name: partial(_get, path, seconds) for name, path in paths.items()}
-    answers = _ask_all(questions | {name: partial(_reach, url) for name, url in targets.items()}, seconds)
-    for name in (*targets, *paths):
-        _say(name, answers.get(name, "no" if name in targets else ""))
-    _say_container()
+def _read_state(seconds: float, apis: Mapping[str, str], peers: Mapping[str, str]) -> MemberReport:
+    """Return a report with what Patroni and the guard say within ``seconds``, and with the container's facts.
+
+    ``apis`` and ``peers`` map contexts and members to URLs. The report says which of those respond.
+    """
+    questions = {path: partial(_get, path, seconds) for path in ("patroni", "cluster", "config", "state")}
+    questions |= {url: partial(_reach, url) for url in (*apis.values(), *peers.values())}
+    answers = _ask_all(questions, seconds)
+    return replace(
+        _describe_container(),
+        patroni=answers.get("patroni", ""),
+        cluster=answers.get("cluster", ""),
+        config=answers.get("config", ""),
+        guard=answers.get("state", ""),
+        reaches_apis={context: url in answers for context, url in apis.items()},
+        reaches_peers={peer: url in answers for peer, url in peers.items()},
+    )
 
 
-def _query_until(end: float, queries: Sequence[str]) -> list[str]:
-    """Return the rows of the queries that have succeeded before ``end``, a time of the monotonic clock.
+def _query_until(end: float, queries: Mapping[str, str]) -> dict[str, str]:
+    """Return the value of each query that has succeeded before ``end``, a time of the monotonic clock, by its name.
 
     A server process that waits for its disk ignores ``statement_timeout``, so the client has to set the limit.
     """
     import psycopg2
 
-    lines = list[str]()
+    answers = {}
 
     def run_queries() -> None:
         with suppress(psycopg2.Error), closing(_connect(2)) as connection:
-            for query in queries:
+            for name, query in queries.items():
                 with suppress(psycopg2.Error):
-                    lines.extend(_read_rows(connection, query))
+                    answers[name] = "".join(_read_rows(connection, query))
 
     thread = threading.Thread(target=run_queries, daemon=True)
     thread.start()
     thread.join(max(0, end - time.monotonic()))
-    return lines.copy()
+    return answers.copy()
 
 
-def report(seconds: str, *queries: str) -> None:
-    """Print the state of this member, and then the rows of those SQL queries that succeed.
+def _make_report(seconds: float, queries: Mapping[str, str]) -> MemberReport:
+    """Return a report with the state of this member, and with the values of those SQL queries that succeed."""
+    end = time.monotonic() + _REPORT_TIMEOUTS * seconds
+    state = _read_state(seconds, {}, {})
+    if not queries:
+        return state
+    return replace(state, answers=_query_until(end, queries))
 
-    Each line of the state has the name of a fact and then its value. The facts come from Patroni, the guard and the
-    container. Patroni and the guard get ``seconds`` for their answers. The caller must wait at least three times as
-    long.
+
+def report(seconds: str, queries: str) -> None:
+    """Print the report of this member.
+
+    ``queries`` is a JSON object that maps names to SQL queries, each of which returns one value. Patroni and the guard
+    get ``seconds`` for their answers. The caller must wait at least three times as long.
     """
-    end = time.monotonic() + _REPORT_TIMEOUTS * float(seconds)
-    _say_state(float(seconds), {})
-    for line in _query_until(end, queries) if queries else ():
-        _say(line)
+    _say(format_report(_make_report(float(seconds), json.loads(queries))))
 
 
 def _log_in(user: str, **address: Any) -> Any:
@@ -237,51 +256,58 @@ def _is_primary_behind(port: int) -> str:
     return ""
 
 
-def try_ports(seconds: str) -> None:
-    """Print ``open`` and the ports on which a client in this cluster reaches the primary within ``seconds``.
+def _find_open_ports(seconds: float) -> list[int]:
+    """Return the ports on which a client in this cluster reaches the primary within ``seconds``.
 
     The ports that are tried are those of PostgreSQL and PgBouncer, in the Service for clients.
     """
     questions = {str(port): partial(_is_primary_behind, port) for port in (places.PORT, places.POOL_PORT)}
-    _say("open", *(port for port, answer in _ask_all(questions, float(seconds)).items() if answer))
+    return [int(port) for port, answer in _ask_all(questions, seconds).items() if answer]
 
 
-def _say_certificates() -> None:
-    """Print in one line the certificates that PostgreSQL and Patroni show, and those in the mounted files.
+def try_ports(seconds: str) -> None:
+    """Print a report that only has the ports on which a client in this cluster reaches the primary in ``seconds``."""
+    _say(format_report(MemberReport(open_ports=_find_open_ports(float(seconds)))))
+
+
+def _read_certificates() -> list[str]:
+    """Return the certificates that PostgreSQL and Patroni show, and those in the mounted files, in PEM.
 
     The files count too, because some programs read them again for each connection.
     """
-    found = tls.read_all_certificates()
+    found = []
+    with suppress(OSError):  # a Secret is being replaced
+        found += tls.read_all_certificates()
     for port in (places.PORT, API_PORT):
         with suppress(OSError):
             found.append(tls.read_shown(port))
-    _say("certificates", *" ".join(found).split())
+    return found
 
 
-def inspect(seconds: str, *queries: str) -> None:
-    """Print all that ``status`` needs: the report, the open ports, the certificates and the state of archiving.
+def inspect(seconds: str, queries: str) -> None:
+    """Print a report with all that ``status`` needs: also the open ports, the certificates and the state of archiving.
 
     This is one command because starting a command in a Pod takes longer than any of these parts. The arguments are
     those of ``report``.
     """
-    report(seconds, *queries)
-    try_ports(str(_REACH_SECONDS))
-    _say_certificates()
+    found = _make_report(float(seconds), json.loads(queries))
+    found = replace(found, open_ports=_find_open_ports(_REACH_SECONDS), certificates=_read_certificates())
     if places.MEMBER_VARIABLE in os.environ:
-        _say("archiving", json.dumps(describe_archiving()))
+        with suppress(OSError, ValueError):  # the notes are being written, or the volume has failed
+            found = replace(found, archiving=json.dumps(describe_archiving()))
+    _say(format_report(found))
 
 
 def probe(*apis: str) -> None:
-    """Print the state of this member, and which of the other members and of these API servers it reaches.
+    """Print a report that also says which of the other members and of these API servers this member reaches.
 
-    Each argument is ``CONTEXT,URL``. The additional lines are such as ``api k8s-1 yes`` and ``peer db-postgresql-1
-    no``.
+    Each argument is ``CONTEXT,URL``.
     """
     servers = dict(each.split(",", 1) for each in apis)
-    targets = {f"api {context}": f"{url}/livez" for context, url in servers.items()}
-    for peer in {*places.list_siblings(places.get_name())} - {places.get_name()}:
-        targets[f"peer {peer}"] = f"https://{places.get_host(peer)}:{API_PORT}/liveness"
-    _say_state(_REACH_SECONDS, targets)
+    urls = {context: f"{url}/livez" for context, url in servers.items()}
+    others = {*places.list_siblings(places.get_name())} - {places.get_name()}
+    peers = {peer: f"https://{places.get_host(peer)}:{API_PORT}/liveness" for peer in others}
+    _say(format_report(_read_state(_REACH_SECONDS, urls, peers)))
 
 
 def _time_connection(target: str) -> str:

@@ -10,6 +10,7 @@ from typing import Any
 
 from .._contexts import Contexts
 from .._engines import choose_database, get_engine
+from .._findings.finding import Finding
 from .._kube.errors import ApiError
 from .._kube.parallel import query_all
 from .._kube.wait import wait_until
@@ -18,7 +19,7 @@ from .._kubeblocks.clusters import cluster_path, get_cluster_phase
 from .._kubeblocks.engine import Engine
 from .._kubeblocks.marks import read_unavailable_contexts
 from .._kubeblocks.members import read_members
-from .._kubeblocks.rules.members import MemberSample, select_members
+from .._kubeblocks.rules.members import MemberSample, publish_sample, select_members
 from .._kubeblocks.services import find_missing_addresses, list_peer_services
 from .._module import Module
 
@@ -33,7 +34,7 @@ class MembersState:
     problems: Sequence[str]  # why the members do not form one healthy database yet
     phase: str  # the phase of the Cluster in KubeBlocks, or "" if the control plane does not respond
     unavailable: Sequence[str]  # the members in marked contexts
-    others: Sequence[str]  # a line for each Pod that has the labels of the database but is no member
+    others: Sequence[Finding]  # a warning for each Pod that has the labels of the database but is no member
     engine: Engine
     unanswered: Sequence[str] = ()  # a line for each cluster and each member whose state is unknown
 
@@ -130,8 +131,10 @@ def check_members(module: Module, params: Mapping[str, Any], known: MembersState
     timeout = params["wait_timeout"] if is_waiting else 0
     missing_at_end = wait_until(missing, timeout, module.display, subject=subject, pause=params["wait_sleep"])
     seconds, (state,) = time.monotonic() - began, states
-    problems = [*state.problems, *state.engine.find_alarms(state.samples)]  # alarms are reported, but not waited for
-    for problem in [*state.engine.find_warnings(state.samples), *state.others]:
+    key = f"{params['namespace']}/{params['name']}"
+    alarms = state.engine.find_alarms(key, state.samples)  # they are reported, but not waited for
+    problems = [*state.problems, *(alarm.advice for alarm in alarms)]
+    for problem in [*state.engine.find_warnings(key, state.samples), *state.others]:
         module.warn(f"{problem}.")
     is_only_phase_missing = is_waiting and missing_at_end and not state.problems
     if is_only_phase_missing and state.phase == "Updating":  # a keeper may have given a member its old Pod back
@@ -142,7 +145,7 @@ def check_members(module: Module, params: Mapping[str, Any], known: MembersState
             f"{seconds:.0f} s {missing_at_end[0]}. Check the operator's log and the Cluster's status."
         )
     return {
-        "members": list(state.samples),
+        "members": [*map(publish_sample, state.samples)],
         "problems": problems,
         "phase": state.phase,
         "unavailable_members": list(state.unavailable),

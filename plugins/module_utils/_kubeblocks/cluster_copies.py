@@ -12,6 +12,8 @@ from datetime import UTC, datetime
 from typing import Any
 
 from .._contexts import Contexts
+from .._findings import commands
+from .._findings.finding import Finding, Severity, advise
 from .._kube.client import Client
 from .._kube.errors import ModuleError, get_reason
 from .._kube.lines import APPS, get_cluster_line
@@ -98,22 +100,25 @@ def list_copies(client: Client) -> dict[str, dict[str, Any]]:
     return {_get_key(copy): copy for copy in copies if copy}
 
 
-def check_copies(client: Client, cluster: Mapping[str, Any]) -> list[str]:
-    """Return a line for each invalid copy of any Cluster in a data plane, and one if this Cluster's copy differs.
+def check_copies(client: Client, cluster: Mapping[str, Any]) -> list[Finding]:
+    """Return warnings if the copy of a Cluster in one data plane is outdated, or a ConfigMap only looks like a copy.
 
-    A copy that is missing causes no line. Raises ApiError.
+    Raises ApiError.
     """
-    expected, lines = make_manifest(cluster), []
+    expected = make_manifest(cluster)
+    findings = []
     for body in _list_config_maps(client):
         copy = read_copy(body)
         if copy is None:
-            lines.append(
-                f"ConfigMap {_get_key(body)}: it looks like the copy of a Cluster, but is none. It is ignored. Find "
-                "out who created it"
+            message = f"ConfigMap {_get_key(body)}: it looks like the copy of a Cluster, but is none"
+            cure = "Find out who created it"
+            findings.append(
+                Finding("status.foreign_object", client.context, message, "it is ignored", cure, Severity.WARN)
             )
         elif _get_key(copy) == _get_key(expected) and copy != expected:
-            lines.append(f"ConfigMap {_get_key(body)}: this copy differs from the Cluster. Run site to update it")
-    return lines
+            message = f"ConfigMap {_get_key(body)}: this copy differs from the Cluster"
+            findings.append(advise("status.outdated_copy", client.context, message, commands.SITE))
+    return findings
 
 
 def _list_config_maps(client: Client) -> list[dict[str, Any]]:

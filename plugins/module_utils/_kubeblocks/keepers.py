@@ -8,8 +8,11 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
+from functools import partial
 from typing import Any, NamedTuple
 
+from .._findings import commands
+from .._findings.finding import Finding, Severity, advise
 from .._kube.client import Client
 from .._kube.cluster_info import read_cluster_uid
 from .._kube.errors import ApiError, ModuleError, get_reason
@@ -203,35 +206,44 @@ def _await_saved_pods(module: Module, client: Client, database: Database) -> Non
         )
 
 
-def check_keeper(client: Client, database: Database, *, is_marked: bool) -> list[str]:
-    """Return a line for status for each reason why a member in this cluster would not get its Pod back.
+def check_keeper(client: Client, database: Database, *, is_marked: bool) -> list[Finding]:
+    """Return warnings for ``status`` if the keeper of a database in one data plane is paused, missing or useless.
 
-    In a cluster that is marked, nothing is expected to run, so only pauses are reported. Raises ApiError.
+    In a marked cluster, only pauses are reported. Raises ApiError.
     """
-    members, name = database.members_in(client.context), get_keeper_name(database)
+    members = database.members_in(client.context)
     if not members:
         return []
+    context = client.context
+    warn = partial(Finding, subject=database.key, severity=Severity.WARN)
     data = _read_data(client, database) or {}
-    lines = [
-        f"the keeper in {client.context} is paused for {member}: {make_line(data[member + PAUSED])}"
-        for member in members
-        if member + PAUSED in data
-    ]
+    findings = []
+    for member in members:
+        if member + PAUSED in data:
+            message = f"the keeper in {context} is paused for {member}: {make_line(data[member + PAUSED])}"
+            findings.append(warn("status.keeper_paused", message=message))
     if is_marked:
-        return lines
+        return findings
+    name = get_keeper_name(database)
     deployment = client.get(_get_path("Deployment", database.namespace, name))
     if not (data and deployment):
-        lines.append(f"{client.context} has no keeper, so only the operator replaces its Pods there. Run site")
+        message = f"{context} has no keeper, so only the operator replaces its Pods there"
+        findings.append(advise("status.keeper", database.key, message, commands.SITE))
     elif not deployment["status"].get("readyReplicas"):
-        lines.append(f"the keeper in {client.context} does not run. Check Deployment {database.namespace}/{name}")
+        cure = f"Check Deployment {database.namespace}/{name}"
+        findings.append(warn("status.keeper", message=f"the keeper in {context} does not run", remediation=cure))
     elif problem := _read_problem(client, database.namespace, deployment):
-        lines.append(f"the keeper in {client.context} {problem}. Remove that cause. If it lacks rights, run site")
-    return lines + [
-        f"the volume claim of {member} in {client.context} is being deleted, so the keeper does not replace its Pod. "
-        "Its data goes with that Pod, unless you give its PersistentVolume the reclaim policy Retain"
-        for member in members
-        if _has_deleted_claim(client, database, member)
-    ]
+        message = f"the keeper in {context} {problem}"
+        cure = "Remove that cause. If it lacks rights, run site"
+        findings.append(warn("status.keeper", message=message, remediation=cure, command=commands.SITE))
+    for member in members:
+        if _has_deleted_claim(client, database, member):
+            message = (
+                f"the volume claim of {member} in {context} is being deleted, so the keeper does not replace its Pod"
+            )
+            impact = "its data goes with that Pod, unless you give its PersistentVolume the reclaim policy Retain"
+            findings.append(warn("status.claim_deleted", message=message, impact=impact))
+    return findings
 
 
 def _has_deleted_claim(client: Client, database: Database, member: str) -> bool:

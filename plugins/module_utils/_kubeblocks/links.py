@@ -10,6 +10,7 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from itertools import product
 from typing import Any
 
+from .._findings.finding import Finding
 from .._kube.client import Client
 from .._kube.errors import ModuleError
 from .._kube.objects import Change, collection_path, object_path, summarize_steps
@@ -54,10 +55,10 @@ def read_objects(clients: Mapping[str, Client], links: Sequence[Link]) -> Object
     return {context: _list_objects(client, links) for context, client in clients.items()}
 
 
-def check_links(clients: Mapping[str, Client], links: Sequence[Link]) -> list[str]:
-    """Return a line for each fault of these links or their load balancers, in the clusters that respond."""
+def check_links(clients: Mapping[str, Client], key: str, links: Sequence[Link]) -> list[Finding]:
+    """Return a failure for each fault of the links of the database ``key``, in the clusters that respond."""
     objects = query_all(clients if links else (), lambda name: _list_objects(clients[name], links), _SECONDS)[0]
-    return find_wrong_links(links, objects)
+    return find_wrong_links(key, links, objects)
 
 
 def update_links(module: Module, clients: Mapping[str, Client], links: Sequence[Link], check: Check) -> dict[str, Any]:

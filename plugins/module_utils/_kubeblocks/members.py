@@ -5,6 +5,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping
 from contextlib import suppress
+from http import HTTPStatus
 from typing import Any
 
 from .._contexts import CONTEXTS_OPTION
@@ -103,7 +104,7 @@ def query_member(
         state = ask(client, namespace, name, timeout)
     except ApiError as problem:
         sample["phase"] = sample["error"] = problem.reason
-        return {**sample, "is_unknown": True}
+        return {**sample, "is_unknown": True, "is_forbidden": problem.status == HTTPStatus.FORBIDDEN}
     if state is None:
         sample["phase"] = sample["error"] = f"{container} does not respond yet"
         return {**sample, "is_unknown": True}

@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
+from .._findings.finding import Finding
 from .._kube.client import Client
 from .._kube.objects import collection_path
 from .._kube.ownership import make_selector
@@ -23,18 +24,17 @@ _SECONDS = 30.0
 
 def list_refused(
     control: Client, clients: Mapping[str, Client], cluster: Mapping[str, Any], database: Database
-) -> list[str]:
-    """Return a line for each foreign Service with a database's labels, and each invalid or differing Cluster copy.
+) -> list[Finding]:
+    """Return a warning for each foreign Service with a database's labels, and each invalid or differing Cluster copy.
 
     ``clients`` are those of the data planes that respond, and a data plane that fails is skipped. ``cluster`` is the
     Cluster in the control plane. Raises ApiError for the control plane.
     """
     owners = read_owners(control, database)
 
-    def query(context: str) -> list[str]:
+    def query(context: str) -> list[Finding]:
         path = collection_path("v1", "Service", database.namespace)
         services = clients[context].list(path, labels=make_selector(database.labels))
-        lines = find_foreign_services(services, owners) + check_copies(clients[context], cluster)
-        return [f"{context} {line}" for line in lines]
+        return find_foreign_services(context, services, owners) + check_copies(clients[context], cluster)
 
-    return [line for lines in query_all(clients, query, _SECONDS)[0].values() for line in lines]
+    return [finding for found in query_all(clients, query, _SECONDS)[0].values() for finding in found]

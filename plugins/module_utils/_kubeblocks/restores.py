@@ -10,6 +10,7 @@ import json
 from collections.abc import Mapping
 from typing import Any, NotRequired, TypedDict
 
+from .._findings.finding import Finding, Severity
 from .._kube.client import Client
 from .._kube.errors import ApiError, ModuleError
 from .._kube.objects import object_path
@@ -150,10 +151,10 @@ def is_interrupted(restore: Restore | None) -> bool:
     return restore is not None and "cluster_id" in restore and not restore["finished"]
 
 
-def describe_unfinished(client: Client, namespace: str) -> list[str]:
-    """Return a line for status for each restore that may have replaced data, and has not finished.
+def describe_unfinished(client: Client, namespace: str) -> list[Finding]:
+    """Return a finding for status for each restore that may have replaced data, and has not finished.
 
-    There are no lines if the credential may not read the record.
+    There are no findings if the credential may not read the record.
     """
     try:
         unfinished = {key: restore for key, restore in read_restores(client, namespace).items() if _is_halfway(restore)}
@@ -161,12 +162,13 @@ def describe_unfinished(client: Client, namespace: str) -> list[str]:
     except ApiError:
         return []
     except ModuleError as problem:
-        return [str(problem).removesuffix(".")]
-    return [
-        f"{database}: its restore from {restore['source']} has not finished. If none is running, run restore again, "
-        "with the same variables"
-        for database, restore in present.items()
-    ]
+        return [Finding("status.unfinished_restore", "restores", str(problem).removesuffix("."), severity=Severity.ACT)]
+    findings = []
+    for database, restore in present.items():
+        message = f"its restore from {restore['source']} has not finished"
+        cure = "If none is running, run restore again, with the same variables"
+        findings.append(Finding("status.unfinished_restore", database, message, "", cure, Severity.ACT))
+    return findings
 
 
 def _is_halfway(restore: Restore) -> bool:

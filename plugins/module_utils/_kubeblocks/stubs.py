@@ -11,6 +11,8 @@ from collections.abc import Callable, Mapping
 from functools import partial
 from typing import Any
 
+from .._findings import commands
+from .._findings.finding import Finding, Severity, advise
 from .._kube.client import Client
 from .._kube.cluster_info import read_cluster_uid
 from .._kube.errors import ModuleError
@@ -160,8 +162,9 @@ def _await(client: Client, verb: str, is_done: Callable[[], object]) -> None:
         )
 
 
-def find_missing_stub(client: Client, database: Database) -> list[str]:
-    """Return a line for status if a database needs a stub and this data plane has none. Raises ApiError."""
+def find_missing_stub(client: Client, database: Database) -> list[Finding]:
+    """Return a finding for status if a database needs a stub and this data plane has none. Raises ApiError."""
     if not database.line.needs_stubs or client.get(object_path(make_stub(database.namespace, database.name))):
         return []
-    return [f"{client.context} has no stub of its Cluster, so the agent can crash beside a leader there. Run site"]
+    message = f"{client.context} has no stub of its Cluster, so the agent can crash beside a leader there"
+    return [advise("status.stub", database.key, message, commands.SITE, Severity.ACT)]

@@ -8,16 +8,17 @@ from collections.abc import Mapping
 from contextlib import suppress
 from functools import partial
 
+from .._findings import commands
+from .._findings.finding import Finding
 from .._guard.places import PORT
 from .._kube.client import Client
-from .._kube.errors import ApiError
+from .._kube.errors import ApiError, get_reason
 from .._kube.objects import collection_path
 from .._kube.ownership import make_selector
 from .._kube.parallel import query_all
 from .._kubeblocks.rules.database import Database
 from .._kubeblocks.rules.members import get_pod_phase
 from .patroni import try_ports
-from .rules.members import parse_closed_ports
 from .rules.objects import LABEL
 
 _SECONDS = 20.0
@@ -29,19 +30,23 @@ ask "$1" || { sleep 2; ask "$1"; } || echo "closed $1"
 """
 
 
-def find_closed_addresses(clients: Mapping[str, Client], database: Database) -> list[str]:
-    """Return a line for each cluster in which clients do not reach the primary, or that could not be tried."""
-    found, errors = query_all(clients, lambda context: list_closed_ports(clients[context], database), 2 * _SECONDS)
+def find_closed_addresses(clients: Mapping[str, Client], database: Database) -> list[Finding]:
+    """Return a failure for each cluster in which clients do not reach the primary, or that could not be tried."""
+    found, errors = query_all(clients, lambda context: _try_address(clients[context], database), 2 * _SECONDS)
     host = f"{database.name}.{database.namespace}.svc"
-    return [f"in {context}, {host} could not be tried: {error}" for context, error in errors.items()] + [
-        f"in {context}, {host} does not lead to the primary on port "
-        f"{' and '.join(map(str, ports))}. Check the Pods of Deployment {database.name}-proxy there, or run site"
-        for context, ports in found.items()
-        if ports
-    ]
+    findings = []
+    for context, error in errors.items():
+        message = f"in {context}, {host} could not be tried: {get_reason(error)}"
+        findings.append(Finding("status.closed_address", database.key, message))
+    for context, ports in found.items():
+        if ports:
+            message = f"in {context}, {host} does not lead to the primary on port {' and '.join(map(str, ports))}"
+            cure = f"Check the Pods of Deployment {database.name}-proxy there, or run site"
+            findings.append(Finding("status.closed_address", database.key, message, "", cure, command=commands.SITE))
+    return findings
 
 
-def list_closed_ports(client: Client, database: Database) -> list[int]:
+def _try_address(client: Client, database: Database) -> list[int]:
     """Return the ports on which the local address in one cluster does not lead to the primary.
 
     The member in this cluster tries the ports 5432 and 6432 after a pause, because its first try has just failed. If no
@@ -51,7 +56,7 @@ def list_closed_ports(client: Client, database: Database) -> list[int]:
     for pod in database.members_in(client.context):
         with suppress(ApiError):  # its container does not run
             time.sleep(_NOTICE_SECONDS)
-            return parse_closed_ports(try_ports(client, database.namespace, pod))
+            return try_ports(client, database.namespace, pod)
     pods = client.list(collection_path("v1", "Pod", database.namespace), labels=make_selector({LABEL: database.name}))
     running = [pod["metadata"]["name"] for pod in pods if get_pod_phase(pod, "haproxy") == "Running"]
     if (

@@ -58,11 +58,11 @@ from .rules.checks import (
     explain_older_image,
     get_etcd_version,
 )
-from .rules.members import find_alarms, find_member_warnings, find_read_only, find_unsafe
 from .rules.objects import render
 from .rules.proxy import make_external_services
 from .rules.settings import POSTGRESQL
 from .rules.setup import Setup, get_setup
+from .rules.status import PENDING_RESTART, find_alarms, find_member_warnings, find_read_only, find_unsafe
 from .trial import try_in_container, try_in_new_pod
 from .users import Users
 from .volumes import Growth, GrowthRoll, check_growth, plan_growth
@@ -339,19 +339,24 @@ def _require_writes(roll: SetupRoll) -> None:
 
         A primary that does not answer has no alarm either, which must not count as success.
         """
-        return find_alarms(roll.read().samples) or roll.members.find_problems()
+        alarms = find_alarms(key, roll.read().samples)
+        return [alarm.advice for alarm in alarms] or roll.members.find_problems()
 
+    key = roll.database.key
+    obstacles = []
     # A replica that has just begun to stream has not yet confirmed the commits that have waited for it.
-    if obstacles := find_alarms(roll.members.samples):
+    if find_alarms(key, roll.members.samples):
         seconds = min(_CONFIRM_SECONDS, roll.module.params["wait_timeout"])
-        obstacles = wait_until(find_obstacles, seconds, roll.module.display, subject=roll.database.key, back_off=True)
+        obstacles = wait_until(find_obstacles, seconds, roll.module.display, subject=key, back_off=True)
     if not obstacles:
         roll.await_primary("check whether it is read-only or can lose commits")
-    for warning in find_member_warnings(roll.members.samples):
-        if "needs a restart" not in warning:  # Patroni may still say so for a moment
+    samples = roll.members.samples
+    for warning in find_member_warnings(key, samples):
+        if warning.id != PENDING_RESTART:  # Patroni may still say so for a moment
             roll.module.warn(f"{warning}.")
-    if alarms := obstacles + find_read_only(roll.members.samples) + find_unsafe(roll.members.samples):
-        raise ModuleError(f"{roll.database.key} does not work: {alarms[0]}.")
+    obstacles += [failure.advice for failure in find_read_only(key, samples) + find_unsafe(key, samples)]
+    if obstacles:
+        raise ModuleError(f"{key} does not work: {obstacles[0]}.")
 
 
 def _set_first_passwords(roll: SetupRoll) -> bool:

@@ -10,89 +10,54 @@ from typing import Any
 
 from .._findings.finding import Finding
 from .._guard.election.election import MEMBERS
-from .._guard.places import API_PORT, GUARD_PORT, POOL_PORT, PORT, get_database_name
+from .._guard.places import API_PORT, GUARD_PORT, POOL_PORT, PORT
 from .._kube.client import Client
 from .._kube.errors import ApiError
-from .._kubeblocks.engine import Dependence, Engine, Home, Inspection, Parts, Takeover
+from .._kubeblocks.engine import Body, Clients, Engine, Result
 from .._kubeblocks.rules.cluster_object import parse_database
 from .._kubeblocks.rules.database import Database
-from .._kubeblocks.rules.members import MemberSample, MemberState, MemberView, parse_expiry
+from .._kubeblocks.rules.engine import Target, Times
+from .._kubeblocks.rules.members import MemberSample, MemberState, MemberView
 from .._kubeblocks.rules.prometheus import Source
 from .._kubeblocks.rules.quorum import quorum
+from .._kubeblocks.rules.tls import Copy
+from .._module import Module
 from .addresses import find_closed_addresses
-from .alone import restore
-from .backups import back_up
 from .cluster import prepare_takeover
-from .home import move_all_home
 from .leader import Switchover
-from .links import read_links
 from .passwords import find_changed_passwords
-from .patroni import dismiss, inspect_member, make_probe, parse_state, read_member, read_reports, time_addresses
-from .remains import delete_remains, list_etcds
+from .patroni import inspect_member, make_probe, read_member, read_reports, time_addresses
 from .repair import repair
-from .rotation import update_returned
-from .rules.accounts import parse_roles
-from .rules.backups import Archiving, check_backups, parse_archiving
-from .rules.checks import check_domains, check_etcd_version
-from .rules.exporter import EXPORTER_LABEL, EXPORTER_PORT, list_exporters
-from .rules.members import (
-    find_alarms,
-    find_dangers,
-    find_foreign_settings,
-    find_foreign_slots,
-    find_member_problems,
-    find_member_warnings,
-    find_missing_slots,
-    find_other_parameters,
-    find_outdated,
-    find_read_only,
-    parse_closed_ports,
-    parse_view,
-)
+from .rules.backups import Archiving, check_backups
+from .rules.checks import check_domains
+from .rules.exporter import EXPORTER_LABEL, EXPORTER_PORT
+from .rules.members import find_member_problems, get_reports, parse_view
 from .rules.objects import CONTAINER_PORTS, CONTAINER_SECURITY, LABEL, POD_SECURITY
 from .rules.pools import PROXIES
 from .rules.proxy import render_urls
 from .rules.proxy_files import READ_PORT
 from .rules.settings import POSTGRESQL
 from .rules.setup import DEFINITION, get_setup
+from .rules.status import (
+    find_alarms,
+    find_dangers,
+    find_foreign_settings,
+    find_foreign_slots,
+    find_member_warnings,
+    find_missing_slots,
+    find_other_parameters,
+    find_outdated,
+    find_read_only,
+)
 from .rules.tls import list_copies
 
 
-def _inspect_member(client: Client, namespace: str, pod: str, timeout: float) -> MemberState | None:
-    """Return the state of one member with the details that ``status`` needs, or None if it does not respond.
-
-    The details include closed ports of the proxy, the state of archiving and, for the primary, changed passwords.
-    """
-    output = inspect_member(client, namespace, pod, timeout)
-    state, verifiers, advice = parse_state(pod, output), parse_roles(output), list[str]()
-    if state is None:
-        return None
-    if state["linearizable"] and state["details"]["is_primary"] and verifiers:
-        with suppress(ApiError):  # the credential may not read the Secret
-            advice = find_changed_passwords(client, Database(namespace, get_database_name(pod), POSTGRESQL), verifiers)
-    more = {"advice": advice, "closed_ports": parse_closed_ports(output), "archiving": parse_archiving(output)}
-    return {**state, **parse_expiry(output), "details": {**state["details"], **more}}
+def list_archiving(samples: Sequence[MemberSample]) -> dict[str, Archiving]:
+    """Return the state of the backups of each healthy member by Pod, which is empty for a database without backups."""
+    return {pod: each.archiving for pod, each in get_reports(samples).items() if each.is_healthy and each.archiving}
 
 
-def _inspect(clients: Mapping[str, Client], database: Database, samples: Sequence[MemberSample]) -> Inspection:
-    """Return the failures, advice and notes that ``status`` shows for a PostgreSQL, and the ages of its backups.
-
-    The local address is tried again in each cluster in which no member has reached the primary through it.
-    """
-    details = {each["context"]: each["details"] for each in samples if not each["error"]}
-    doubtful = {name: each for name, each in clients.items() if name not in details or details[name]["closed_ports"]}
-    failures = find_dangers(samples) + find_read_only(samples)
-    if not any(each.get("alarm") for each in samples):  # then the proxies are right to let nobody in
-        failures += find_closed_addresses(doubtful, database)
-    failures += find_foreign_settings(samples)
-    archiving = {each["pod"]: each["details"]["archiving"] for each in samples if each["linearizable"]}
-    of_backups, lines = check_backups({pod: Archiving(**each) for pod, each in archiving.items() if each})
-    ages, *problems = lines or ["it has no backups. See postgresql_backup_key_file"]
-    advice = [*(line for each in details.values() for line in each["advice"]), *problems, *find_missing_slots(samples)]
-    return Inspection(failures + of_backups, advice, find_foreign_slots(samples), ages)
-
-
-def _check_takeover(cluster: Mapping[str, Any], clients: Mapping[str, Client]) -> list[str]:
+def check_takeover(cluster: Mapping[str, Any], clients: Mapping[str, Client]) -> list[str]:
     """Return the reasons why a new control plane must not create this Cluster again.
 
     Members that run with another Patroni scope are a reason, unless a majority has the scope of the Cluster.
@@ -120,28 +85,6 @@ class PostgreSQL(Engine):
         Source("exporter", "metrics", label=EXPORTER_LABEL, number=EXPORTER_PORT),
         Source("haproxy", "metrics", label=LABEL),
     )
-    parts = Parts(
-        back_up_itself=back_up,
-        repair=repair,
-        restore=lambda module, database, _prefixes: restore(module, database),
-        dependence=Dependence(
-            get_coordinator=lambda cluster: get_setup(cluster).etcd,
-            get_key_prefix=lambda cluster: get_setup(cluster).prefix,
-            check_version=lambda cluster, version: check_etcd_version(get_setup(cluster), version),
-            delete_remains=delete_remains,
-            list_created=list_etcds,
-        ),
-        takeover=Takeover(_check_takeover, prepare_takeover),
-        home=Home(lambda cluster: get_setup(cluster).primary, move_all_home),
-        list_tls_copies=list_copies,
-        time_addresses=time_addresses,
-        read_links=read_links,
-        update_returned=update_returned,
-        list_exporters=list_exporters,
-        inspect_member=_inspect_member,
-        inspect=_inspect,
-        dismiss=dismiss,
-    )
 
     def read_member(self, client: Client, namespace: str, pod: str, timeout: float) -> MemberState | None:
         """Return the state of one member, or None if neither its Patroni nor its guard responds.
@@ -150,6 +93,57 @@ class PostgreSQL(Engine):
         """
         return read_member(client, namespace, pod, timeout)
 
+    def inspect_member(self, client: Client, namespace: str, pod: str, timeout: float) -> MemberState | None:
+        """Return the state of one member as ``read_member`` does, with its ports, passwords and backups."""
+        return inspect_member(client, namespace, pod, timeout)
+
+    def inspect(self, clients: Clients, database: Database, samples: Sequence[MemberSample]) -> list[Finding]:
+        """Return findings about the safety of commits, the addresses for clients, the passwords and the backups.
+
+        The local address is tried again in each cluster in which no member has reached the primary through it.
+        """
+        key = database.key
+        reports = get_reports(samples)
+        by_context = {each["context"]: reports[each["pod"]] for each in samples if each["pod"] in reports}
+        doubtful = {
+            name: each for name, each in clients.items() if name not in by_context or by_context[name].closed_ports
+        }
+        findings = find_dangers(key, samples) + find_read_only(key, samples)
+        findings += find_closed_addresses(doubtful, database)
+        findings += find_foreign_settings(key, samples)
+        for context, report in by_context.items():
+            if report.is_healthy and report.is_primary and report.verifiers:
+                with suppress(ApiError):  # the credential may not read the Secret
+                    findings += find_changed_passwords(clients[context], database, report.verifiers)
+        findings += check_backups(key, list_archiving(samples))
+        return findings + find_missing_slots(key, samples) + find_foreign_slots(key, samples)
+
+    def time_addresses(
+        self, client: Client, namespace: str, pod: str, targets: Sequence[Target], seconds: float
+    ) -> Times:
+        """Measure from the member in a Pod how long a TCP connection to each target takes, in milliseconds."""
+        return time_addresses(client, namespace, pod, targets, seconds)
+
+    def list_tls_copies(self, cluster: Body) -> list[Copy]:
+        """Return the Secrets with the certificate of a PostgreSQL, and with its client certificate for etcd."""
+        return list_copies(cluster)
+
+    def repair(self, module: Module, database: Database) -> Result:
+        """Repair the broken members of a PostgreSQL, and return the result of ``database_repair``."""
+        return repair(module, database)
+
+    def prepare_takeover(self, control: Client, clients: Clients, cluster: Body, operator_namespace: str) -> Body:
+        """Write what the Cluster of a PostgreSQL needs in a new control plane, and return the Cluster to create."""
+        return prepare_takeover(control, clients, cluster, operator_namespace)
+
+    def get_coordinator(self, cluster: Body) -> str:
+        """Return the ``namespace/name`` of the etcd in which the members of a Cluster keep their leader key."""
+        return get_setup(cluster).etcd
+
+    def get_home(self, cluster: Body) -> str:
+        """Return the context in which people want the primary of a Cluster, or "" if they have named none."""
+        return get_setup(cluster).primary
+
     def find_problems(self, samples: Sequence[MemberSample], replicas: int, unavailable: int) -> list[str]:
         """Return a line for each reason why the members are not one primary with replicas that could replace it.
 
@@ -157,18 +151,20 @@ class PostgreSQL(Engine):
         """
         return find_member_problems(samples, replicas, unavailable)
 
-    def find_alarms(self, samples: Sequence[MemberSample]) -> list[str]:
-        """Return a line for each primary that completes no commit."""
-        return find_alarms(samples)
+    def find_alarms(self, key: str, samples: Sequence[MemberSample]) -> list[Finding]:
+        """Return a finding for each primary that completes no commit."""
+        return find_alarms(key, samples)
 
-    def find_warnings(self, samples: Sequence[MemberSample]) -> list[str]:
-        """Return a line for each problem of the members that does not stop writes yet, such as a pending restart."""
-        return find_member_warnings(samples)
+    def find_warnings(self, key: str, samples: Sequence[MemberSample]) -> list[Finding]:
+        """Return a warning for each problem of the members that does not stop writes, such as a pending restart."""
+        return find_member_warnings(key, samples)
 
-    def find_unfinished_change(self, cluster: Mapping[str, Any], samples: Sequence[MemberSample]) -> list[str]:
-        """Return lines if the Pods of the members, or the parameters in Patroni, differ from what the Cluster says."""
-        outdated = find_outdated(samples, parse_database(cluster, POSTGRESQL).definition)
-        return outdated + find_other_parameters(samples, get_setup(cluster).settings)
+    def find_unfinished_change(
+        self, key: str, cluster: Mapping[str, Any], samples: Sequence[MemberSample]
+    ) -> list[Finding]:
+        """Return warnings if the members' Pods, or the parameters in Patroni, differ from what the Cluster says."""
+        outdated = find_outdated(key, samples, parse_database(cluster, POSTGRESQL).definition)
+        return outdated + find_other_parameters(key, samples, get_setup(cluster).settings)
 
     def make_probe(self, pod: str, apis: Mapping[str, str]) -> list[str]:
         """Return the command with which a member reports its state, and which members and API servers it reaches.

@@ -6,6 +6,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 
+from .._guard.report import MemberReport
 from .._kube.client import Client
 from .._kube.errors import ModuleError, get_reason
 from .._kube.parallel import query_all
@@ -16,10 +17,10 @@ from .._kubeblocks.rules.database import Database
 from .._kubeblocks.rules.members import MemberState
 from .._kubeblocks.volumes import get_claim_path
 from .._module import Module
-from .patroni import describe_member, parse_state
+from .patroni import describe_member
 from .rules.accounts import parse_roles
 from .rules.changes import Member, Members, parse_settings
-from .rules.members import parse_report, split_output
+from .rules.members import get_reports, parse_state
 from .rules.settings import POSTGRESQL
 
 _COMMAND_SECONDS, _SECONDS = 4.0, 60.0
@@ -52,18 +53,24 @@ def _read(client: Client, database: Database, pod: str) -> Member:
     member = Member(pod, client.get(get_pod_path(database, pod)), client.get(get_claim_path(database, pod)))
     if member.body is None:
         return member
-    outputs = [""]
+    answer = MemberReport()
 
     def ask(_client: Client, namespace: str, _pod: str, timeout: float) -> MemberState | None:
-        outputs[0] = describe_member(client, namespace, pod, timeout)
-        return parse_state(pod, outputs[0])
+        nonlocal answer
+        answer = describe_member(client, namespace, pod, timeout)
+        return parse_state(pod, answer)
 
-    sample, (output,) = query_member(client, member.body, POSTGRESQL, ask, _COMMAND_SECONDS), outputs
-    report = None if sample["error"] else parse_report(pod, output)
-    lines = split_output(output)
-    member = replace(member, is_kept_stopped="stopped" in lines, is_refused="refused" in lines)
-    member = replace(member, segment=lines.get("segment", ""))
-    return replace(member, sample=sample, report=report, settings=parse_settings(output), roles=parse_roles(output))
+    sample = query_member(client, member.body, POSTGRESQL, ask, _COMMAND_SECONDS)
+    return replace(
+        member,
+        sample=sample,
+        report=get_reports([sample]).get(pod),
+        settings=parse_settings(answer),
+        roles=parse_roles(answer),
+        is_kept_stopped=answer.is_stopped,
+        is_refused=answer.is_refused,
+        segment=answer.segment,
+    )
 
 
 def require_members(database: Database, pods: Sequence[str], variable: str) -> None:

@@ -10,6 +10,8 @@ import hashlib
 import secrets
 from collections.abc import Collection, Mapping
 
+from .._findings import commands
+from .._findings.finding import Finding, Severity, advise
 from .._guard.election.election import MEMBERS
 from .._kube.client import Client
 from .._kube.errors import ModuleError
@@ -110,17 +112,22 @@ def _make_verifiers(database: Database, passwords: Mapping[str, str]) -> dict[st
     return {role: make_role_verifier(database, role, password) for role, password in passwords.items()}
 
 
-def find_changed_passwords(client: Client, database: Database, verifiers: Mapping[str, str]) -> list[str]:
-    """Return a line for ``status`` if one of our roles cannot log in with its password from the Secret.
+def find_changed_passwords(client: Client, database: Database, verifiers: Mapping[str, str]) -> list[Finding]:
+    """Return a finding for ``status`` if one of our roles cannot log in with its password from the Secret.
 
-    There is also a line if the Secret is missing, or if a change of passwords is unfinished. ``verifiers`` are from the
-    primary, and ``client`` is for the primary's cluster, whose copy of the Secret is used. Raises ApiError.
+    There is also a finding if the Secret is missing, or if a change of passwords is unfinished. ``verifiers`` are from
+    the primary, and ``client`` is for the primary's cluster, whose copy of the Secret is used. Raises ApiError.
     """
     passwords = decode_secret(client.get(object_path(make_secret(database, {}))))
     if not passwords.keys() >= {*ROLES}:
-        return [f"{client.context} lacks the Secret {get_secret_name(database)}. Run site"]
+        message = f"{client.context} lacks the Secret {get_secret_name(database)}"
+        return [advise("status.passwords", database.key, message, commands.SITE, Severity.ACT)]
     if passwords.get(STEP):
-        return ["a change of its passwords is not finished. Run site"]
-    wrong = ", ".join(list_wrong_roles(verifiers, passwords))
-    cure = f"To set that again, run repair -e kubeblocks_database={database.key}"
-    return [f"{wrong} cannot log in with the password in the Secret. {cure}"] if wrong else []
+        message = "a change of its passwords is not finished"
+        return [advise("status.unfinished_change", database.key, message, commands.SITE, Severity.ACT)]
+    if wrong := list_wrong_roles(verifiers, passwords):
+        message = f"{', '.join(wrong)} cannot log in with the password in the Secret"
+        repair = commands.repair(database.key)
+        cure = f"To set that again, run {repair}"
+        return [Finding("status.passwords", database.key, message, "", cure, Severity.ACT, repair)]
+    return []

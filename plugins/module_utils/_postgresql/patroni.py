@@ -16,6 +16,7 @@ from typing import Any
 
 from .._guard import commands, volume
 from .._guard.places import DISMISSED, STOP
+from .._guard.report import MemberReport, VersionError, read_report
 from .._kube.client import Client
 from .._kube.errors import ApiError
 from .._kube.networks import format_host_port
@@ -23,12 +24,12 @@ from .._kube.parallel import query_all
 from .._kube.probe_pod import parse_connect_times
 from .._kubeblocks.rules.database import Database
 from .._kubeblocks.rules.engine import Target, Times
-from .._kubeblocks.rules.members import MemberState, parse_sizes
+from .._kubeblocks.rules.members import MemberState
 from .._report import make_line
 from .rules.accounts import READ_ROLES
 from .rules.backups import READ_ARCHIVING
 from .rules.changes import READ_SETTINGS
-from .rules.members import Report, make_state, parse_report
+from .rules.members import Report, list_closed_ports, parse_report, parse_state
 from .rules.parameters import SAFE_VALUES
 from .rules.programs import make_command
 from .rules.settings import ARCHIVE_COMMAND, POSTGRESQL, make_guard_request
@@ -37,7 +38,7 @@ _READ_SECONDS, _WRITE_SECONDS = 4.0, 60.0
 # A parameter that waits for a restart counts as an error in pg_file_settings. pg_stat_archiver does not count an
 # archive_command that hangs, is killed, or is not found. rules/backups.py checks our own archive_command.
 _SERVER_QUERY = f"""
-SELECT concat('server ', jsonb_build_object(
+SELECT jsonb_build_object(
   'settings', (SELECT jsonb_object_agg(name, setting) FROM pg_settings
     WHERE name = ANY ('{{{",".join([*SAFE_VALUES, "synchronous_standby_names"])}}}')),
   'errors', (SELECT jsonb_agg(coalesce(name, error || ' in line ' || sourceline, error)) FROM pg_file_settings
@@ -54,9 +55,9 @@ SELECT concat('server ', jsonb_build_object(
     'wal_level', (SELECT count(*) FROM pg_replication_slots WHERE slot_type = 'logical')),
   'slots', (SELECT jsonb_object_agg(slot_name, ARRAY[coalesce(database, ''), coalesce(plugin, '')])
     FROM pg_replication_slots WHERE NOT temporary AND wal_status IS DISTINCT FROM 'lost'),
-  'has_lost_slot', EXISTS (SELECT FROM pg_replication_slots WHERE wal_status = 'lost' AND slot_type = 'physical')))
+  'has_lost_slot', EXISTS (SELECT FROM pg_replication_slots WHERE wal_status = 'lost' AND slot_type = 'physical'))::text
 """  # noqa: S608 - constants
-_SIZE_QUERY = "SELECT 'size ' || sum(pg_database_size(oid)) FROM pg_database"
+_SIZE_QUERY = "SELECT sum(pg_database_size(oid)) FROM pg_database"
 
 
 def read_member(client: Client, namespace: str, pod: str, timeout: float) -> MemberState | None:
@@ -64,35 +65,33 @@ def read_member(client: Client, namespace: str, pod: str, timeout: float) -> Mem
 
     Raises ApiError.
     """
-    return parse_state(pod, _read(client, namespace, pod, timeout, _SERVER_QUERY, _SIZE_QUERY))
+    queries = {"server": _SERVER_QUERY, "size": _SIZE_QUERY}
+    return parse_state(pod, _read(client, namespace, pod, timeout, queries))
 
 
-def describe_member(client: Client, namespace: str, pod: str, timeout: float) -> str:
-    """Return the raw output in which a member reports its state, and the parameters and roles of its server.
+def describe_member(client: Client, namespace: str, pod: str, timeout: float) -> MemberReport:
+    """Return the report of a member, with the parameters and the roles of its server. Raises ApiError."""
+    queries = {"server": _SERVER_QUERY, "settings": READ_SETTINGS, "roles": READ_ROLES}
+    return _read(client, namespace, pod, timeout, queries)
 
-    ``parse_state``, ``parse_settings`` and ``parse_roles`` read this output. Never print it, because it has the
-    verifiers of passwords. Raises ApiError.
+
+def inspect_member(client: Client, namespace: str, pod: str, timeout: float) -> MemberState | None:
+    """Return the state of one member with all that ``status`` needs, or None if the member does not respond yet.
+
+    That includes its roles, the open ports of its proxies, its certificates and its backups. Raises ApiError.
     """
-    return _read(client, namespace, pod, timeout, _SERVER_QUERY, READ_SETTINGS, READ_ROLES)
+    queries = {"server": _SERVER_QUERY, "size": _SIZE_QUERY, "roles": READ_ROLES, "archives": READ_ARCHIVING}
+    command = _make_command(commands.inspect, f"{timeout:g}", json.dumps(queries))
+    return parse_state(pod, _ask(client, namespace, pod, command, 4 * timeout))
 
 
-def inspect_member(client: Client, namespace: str, pod: str, timeout: float) -> str:
-    """Return the raw output in which a member reports its state, roles, open ports, certificates and backups.
+def try_ports(client: Client, namespace: str, pod: str) -> list[int]:
+    """Let a member try to reach the primary through the proxies of its cluster, and return the ports that fail.
 
-    ``status`` reads this output with ``parse_state`` and other parsers. Never print it, because it has the verifiers of
-    passwords. Raises ApiError.
-    """
-    command = _make_command(commands.inspect, f"{timeout:g}", _SERVER_QUERY, _SIZE_QUERY, READ_ROLES, READ_ARCHIVING)
-    return client.execute(namespace, pod, POSTGRESQL, command, 4 * timeout)[1]
-
-
-def try_ports(client: Client, namespace: str, pod: str) -> str:
-    """Let a member try to reach the primary through the proxies of its cluster, and return the raw output.
-
-    ``parse_closed_ports`` reads this output. Raises ApiError.
+    Raises ApiError.
     """
     command = _make_command(commands.try_ports, f"{_READ_SECONDS:g}")
-    return client.execute(namespace, pod, POSTGRESQL, command, 4 * _READ_SECONDS)[1]
+    return list_closed_ports(_ask(client, namespace, pod, command, 4 * _READ_SECONDS))
 
 
 def time_addresses(client: Client, namespace: str, pod: str, targets: Sequence[Target], seconds: float) -> Times:
@@ -107,22 +106,16 @@ def time_addresses(client: Client, namespace: str, pod: str, targets: Sequence[T
     return {name: statistics.median(each) if each else None for name, each in times.items()}
 
 
-def parse_state(pod: str, output: str) -> MemberState | None:
-    """Return the state and the sizes of a member from its raw output, or None if that has no valid report."""
-    report = parse_report(pod, output)
-    return {**make_state(report), **parse_sizes(output)} if report else None
-
-
 def read_reports(clients: Mapping[str, Client], database: Database, *, asks_server: bool = False) -> dict[str, Report]:
     """Ask the members in these clusters at the same time, and return the reports of those that respond, by Pod.
 
     Only Patroni and the guard are asked, unless ``asks_server`` is set. A member that cannot be asked raises no error.
     """
-    queries = [_SERVER_QUERY] if asks_server else []
+    queries = {"server": _SERVER_QUERY} if asks_server else {}
 
     def query(pod: str) -> Report | None:
         client = clients[database.get_context(pod)]
-        return parse_report(pod, _read(client, database.namespace, pod, _READ_SECONDS, *queries))
+        return parse_report(pod, _read(client, database.namespace, pod, _READ_SECONDS, queries))
 
     pods = [pod for pod in database.pods if database.get_context(pod) in clients]
     return {pod: report for pod, report in query_all(pods, query, 3 * _READ_SECONDS)[0].items() if report}
@@ -133,10 +126,23 @@ def _make_command(function: Callable[..., None], *arguments: str) -> list[str]:
     return make_command(commands, function.__name__, *arguments)
 
 
-def _read(client: Client, namespace: str, pod: str, timeout: float, *queries: str) -> str:
-    """Run the command ``report`` with these SQL queries in a member, and return its raw output."""
-    command = _make_command(commands.report, f"{timeout:g}", *queries)
-    return client.execute(namespace, pod, POSTGRESQL, command, 3 * timeout)[1]
+def _read(client: Client, namespace: str, pod: str, timeout: float, queries: Mapping[str, str]) -> MemberReport:
+    """Return the report of a member, with the values of these SQL queries under their names. Raises ApiError."""
+    command = _make_command(commands.report, f"{timeout:g}", json.dumps(queries))
+    return _ask(client, namespace, pod, command, 3 * timeout)
+
+
+def _ask(client: Client, namespace: str, pod: str, command: Sequence[str], seconds: float) -> MemberReport:
+    """Run a command that prints a report in a member, and return that report, or an empty one if it is invalid.
+
+    Raises ApiError, also if the report has another version.
+    """
+    output = client.execute(namespace, pod, POSTGRESQL, command, seconds)[1]
+    try:
+        return read_report(output) or MemberReport()
+    except VersionError as problem:
+        hint = "Use the version of this collection that has last run site."
+        raise ApiError(client.context, "ask", f"Pod {namespace}/{pod}", str(problem), hint=hint) from problem
 
 
 def make_probe(apis: Mapping[str, str]) -> list[str]:

@@ -25,7 +25,6 @@ from .patroni import change_volume, may_copy, run_sql
 from .roll import MemberRoll, is_doomed
 from .rules.accounts import list_wrong_roles
 from .rules.changes import Member, Members
-from .rules.members import find_unsafe
 from .rules.repair import (
     DROP_LOST_SLOTS,
     NEW_COPY,
@@ -36,6 +35,7 @@ from .rules.repair import (
     needs_reserve,
     rank_cure,
 )
+from .rules.status import find_unsafe
 from .volumes import give_new_volume, require_claim, stopped, without_own_commits
 
 _WATCH_SECONDS = 30.0  # longer than the guard and Patroni need to help a member themselves
@@ -240,8 +240,8 @@ def repair(module: Module, database: Database) -> dict[str, Any]:
         work.repair(named)
     if any(each.is_read_only for each in work.members.reports.values()):
         module.warn(f"{_READ_ONLY.format(key=database.key)}.")
-    for line in find_unsafe(work.members.samples):
-        module.warn(f"{database.key}: {line}.")
+    for finding in find_unsafe(database.key, work.members.samples):
+        module.warn(f"{finding}.")
     left_out = database.unavailable_members(work.members.marked)
     return {"changed": bool(work.steps), "steps": work.steps, "left_out": left_out, "table": table}
 

@@ -11,6 +11,7 @@ from collections.abc import Collection, Mapping, Sequence
 from itertools import product
 
 from .._engines import ENGINES, dismiss_members
+from .._etcd.rules.configuration import get_config_map_name
 from .._failover.rules.admission_policy import ALLOW_ANNOTATION, POLICY_NAME
 from .._failover.rules.orphans import KINDS, KUBEBLOCKS_LABEL
 from .._helm.releases import list_releases
@@ -75,10 +76,7 @@ def remove_databases(remover: Remover, keys: Sequence[str], remaining: Collectio
             [each.split("/")[1] for each in some if each.startswith(f"{namespace}/")] for some in (keys, remaining)
         )
         is_last = not (staying or has_other_database(bodies, named))
-        config_maps = [
-            get_copy_name(name),
-            *(each.parts.get_config_map_name(name) for each in ENGINES if each.parts.get_config_map_name),
-        ]
+        config_maps = [get_copy_name(name), get_config_map_name(name)]
         return [
             body
             for body in bodies

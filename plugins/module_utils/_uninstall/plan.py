@@ -24,6 +24,7 @@ from .._kubeblocks.context_record import get_control_plane_uid, read_record
 from .._kubeblocks.operator import get_operator_contexts, list_operator_deployments
 from .._kubeblocks.rules.database import PLACEMENT_ANNOTATION
 from .._module import Module
+from .._postgresql.rules.setup import get_setup
 from .._report import shorten_list
 from .journal import Journal
 from .remover import Remover
@@ -201,8 +202,7 @@ def _select_own_copies(module: Module, copies: Mapping[str, dict[str, Any]]) -> 
 def _find_coordinators(clusters: Mapping[str, Mapping[str, Any]]) -> dict[str, str]:
     """Return the coordinator of each of these Clusters that has one, both as ``namespace/name``."""
     return {
-        "{namespace}/{name}".format(**body["metadata"]): dependence.get_coordinator(body)
-        for dependence, body in select_dependents(clusters)
+        "{namespace}/{name}".format(**body["metadata"]): get_setup(body).etcd for body in select_dependents(clusters)
     }
 
 

@@ -33,8 +33,14 @@
         dest: "{{ item.value | expanduser | realpath }}"
         mode: "0644"
       vars:
-        __report_lines: "{{ ['the state of the mesh is unknown'] if report_mesh is failed else report_mesh.problems | default([]) }}"
-        __report_overview: "{{ report_result.overview | kubeblocks.multicluster.with_warnings(__report_lines) }}"
+        __report_no_mesh:
+          id: status.mesh_unknown
+          subject: mesh
+          severity: warn
+          text: "mesh: its state is unknown"
+          command: null
+        __report_warnings: "{{ [__report_no_mesh] if report_mesh is failed else report_mesh.findings | default([]) }}"
+        __report_overview: "{{ report_result.overview | kubeblocks.multicluster.with_warnings(__report_warnings) }}"
       loop: "{{ {'html': report_html, 'json': report_json} | dict2items | selectattr('value') }}"
       loop_control:
         label: "{{ item.value }}"

@@ -38,7 +38,7 @@ def test_lost_disk(lab: Lab) -> None:
     context, pod = "k8s-3", "etcd-etcd-2"
     lose_disk(lab, context, pod)
     wait_until(lambda: is_crashing(lab, context, pod))
-    advice = re.compile(rf"etcd/etcd: {pod}: .*: run repair -e kubeblocks_database=etcd/etcd")
+    advice = re.compile(rf"etcd/etcd: {pod}: .*\. Run repair -e kubeblocks_database=etcd/etcd")
     wait_for(lambda: read_status(lab, ETCD), lambda report: bool(advice.fullmatch(report["summary"][0])))
     members = run_in_member(lab, "k8s-1", "etcd-etcd-0", "etcdctl", "member", "list")
     planned = run(lab, REPAIR, "--check")

@@ -62,7 +62,8 @@ def test_cluster_of_the_primary_is_lost_and_returns(lab: Lab, tmp_path: Path) ->
         await_writes(lab, others)
         faults.heal(lab, "control", print)
         wait_for(
-            lambda: read_status(lab), lambda report: report["summary"][0] == f"{lost} does not respond. Run failover"
+            lambda: read_status(lab),
+            lambda report: report["summary"][0] == f"{lost}: it does not respond. Run failover",
         )
         marked = retry_while_uncertain(lambda: run_with_short_window(lab, "failover", failover_reason="fire", **MESH))
         assert marked.code == 0 and have_marks(lab, lost), marked.output

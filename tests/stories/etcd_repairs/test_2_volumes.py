@@ -18,7 +18,7 @@ from lab import faults
 from lab.settings import Lab
 
 CONTEXT, POD = "k8s-2", "etcd-etcd-1"
-COMMAND = f"run repair -e kubeblocks_database=etcd/etcd -e repair_new_volumes={POD}"
+COMMAND = f"repair -e kubeblocks_database=etcd/etcd -e repair_new_volumes={POD}"
 
 
 def read_claims(lab: Lab) -> list[dict[str, Any]]:
@@ -32,7 +32,7 @@ def read_claims(lab: Lab) -> list[dict[str, Any]]:
 def test_full_volume(lab: Lab) -> None:
     run_in_member(lab, CONTEXT, POD, "etcdctl", "put", "before", "it")
     with inject_faults(lab, faults.Fault(CONTEXT, "full")):
-        first = f"etcd/etcd: {POD}: its volume is full: {COMMAND}"
+        first = f"etcd/etcd: {POD}: its volume is full. Run {COMMAND}"
         report = wait_for(
             lambda: read_status(lab, ETCD), lambda report: report["summary"][0] == first and not report["failures"]
         )
@@ -55,7 +55,7 @@ def test_volume_on_a_node_that_is_gone(lab: Lab) -> None:
     kubectl(lab, CONTEXT, "delete", volume, "--wait=false")
     kubectl(lab, CONTEXT, "patch", volume, "-p", '{"metadata": {"finalizers": null}}')
     kubectl(lab, CONTEXT, "delete", "pod", "-n", "etcd", POD)
-    advice = f"If its node or disk is lost, {COMMAND}"
+    advice = f"If its node or disk is lost, run {COMMAND}"
     wait_for(lambda: read_status(lab, ETCD), lambda report: report["summary"][0].endswith(advice))
     repaired = run(lab, REPAIR, repair_new_volumes=[POD])
     assert repaired.code == 0 and is_healthy(lab, ETCD), repaired.output

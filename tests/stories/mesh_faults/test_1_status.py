@@ -188,7 +188,7 @@ class TestBrokenClusters:
     def test_page_names_the_links(self, lab: Lab, tmp_path: Path) -> None:
         page = tmp_path / "status.html"
         run(lab, "playbooks/status.yml", report_html=str(page))
-        assert "the mesh is broken for " in page.read_text()
+        assert "mesh: it is broken for " in page.read_text()
 
     def test_different_ca(self, lab: Lab) -> None:
         await_reason(lab, THIRD, "control", "its CA differs from that of control")

@@ -116,7 +116,7 @@ def test_address_that_cannot_be_tried(lab: Lab) -> None:
     database = Database(NAMESPACE, "db", "postgresql", [*MEMBERS], replicas=3)
     with inject_faults(lab, Fault("k8s-2", "api")):
         (line,) = find_closed_addresses(clients, database)
-    assert line.startswith("in k8s-2, db.postgresql.svc could not be tried: ")
+    assert line.advice.startswith("in k8s-2, db.postgresql.svc could not be tried: ")
 
 
 @contextmanager

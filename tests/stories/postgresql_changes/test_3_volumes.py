@@ -109,7 +109,7 @@ def test_broken_volume(lab: Lab) -> None:
     claims, pods = read_uids(lab, "persistentvolumeclaims"), [MEMBERS[context]]
     assert not call_for(lab, "database_repair", new_volumes=pods)["changed"]
     run_in_postgresql(lab, context, "sh", "-c", "chmod 0 /home/postgres/pgdata/pgroot; kill 1")
-    command = "run repair -e kubeblocks_database=postgresql/db"
+    command = "Run repair -e kubeblocks_database=postgresql/db"
     wait_for(lambda: read_status(lab), lambda report: command in str(report["summary"]))
     risk = f"postgresql.own_wal={MEMBERS[context]}.unknown"
     assert f"accept [{risk}]" in call_for(lab, "database_repair", new_volumes=pods)["msg"]

@@ -171,7 +171,7 @@ def test_timeline_numbers_are_skipped(backups: Backups) -> None:
     before = time.time()
     database.await_writes()
     with stopped(*(each.member for each in others)):
-        wait_until(lambda: not database.read_samples(last)[0]["details"]["heard"])
+        wait_until(lambda: not database.read_samples(last)[0].get("heard"))
         go_on_alone(database, read_offer(database))
     database.await_healthy()
     database.await_writes()

@@ -6,7 +6,7 @@ from contextlib import suppress
 from pathlib import Path
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._guard.places import FILES, RESERVE, VOLUME
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.members import find_read_only
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.status import find_read_only
 from helpers.local_changes import repair
 from helpers.local_faults import restart, stopped
 from helpers.local_postgresql import LocalCluster, LocalPostgreSQL
@@ -33,7 +33,7 @@ def test_three_full_volumes_and_back(unstarted: LocalPostgreSQL) -> None:
         restart(each.member)
         each.await_role("primary", "standby", "starting", "stopped")
     assert "use the reserves of" in repair(database)[0]
-    assert "it is read-only" in find_read_only(database.read_samples())[0]
+    assert "it is read-only" in find_read_only("db/one", database.read_samples())[0].advice
     database.check_no_writes(2)
     database.check_rows()
     database.await_healthy()[0].run("psql", *WRITING, "-c", "DROP TABLE big", "-c", "CHECKPOINT")

@@ -12,7 +12,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._guard.pla
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ModuleError
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.members import read_members
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.checks import check_in_use
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.members import (
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.status import (
     find_member_warnings,
 )
 from helpers.local_changes import apply_parameters, try_parameters
@@ -149,7 +149,10 @@ def test_parameter_that_was_changed_in_patroni(tuned: LocalPostgreSQL) -> None:
 
 def test_archive_command_that_fails(tuned: LocalPostgreSQL) -> None:
     def is_warned() -> bool:
-        return any("archive_command fails or lags" in line for line in find_member_warnings(tuned.read_samples()))
+        return any(
+            "archive_command fails or lags" in str(line)
+            for line in find_member_warnings("db/one", tuned.read_samples())
+        )
 
     apply_parameters(tuned, {"archive_command": "absent %p"})
     tuned.await_healthy()[0].query("SELECT pg_switch_wal()")

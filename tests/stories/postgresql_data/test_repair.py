@@ -12,6 +12,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._guard.pla
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ModuleError
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql import alone
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.patroni import hold
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.members import get_reports
 from helpers.last_member import go_on_alone, leave_one_that_starts, read_offer
 from helpers.local_changes import repair
 from helpers.local_faults import (
@@ -113,7 +114,7 @@ def test_primary_has_a_page_with_a_wrong_checksum(database: LocalPostgreSQL) -> 
     assert broken.query("SELECT count(*) FROM cold") == "10000"
     # A query must read the bad page, because pg_basebackup does not count a single one in the statistics.
     primary.run("sh", "-c", "! psql -c 'TABLE cold'")
-    assert [each["pod"] for each in database.read_samples() if each["details"]["has_bad_pages"]] == [
+    assert [pod for pod, each in get_reports(database.read_samples()).items() if each.has_bad_pages] == [
         primary.member.name
     ]
     other.query("DROP TABLE cold")

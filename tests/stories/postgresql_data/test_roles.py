@@ -13,7 +13,10 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.erro
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.passwords import (
     find_changed_passwords,
 )
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.patroni import inspect_member, send
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.patroni import (
+    describe_member,
+    send,
+)
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.accounts import parse_roles
 from helpers.local_changes import apply_parameters, repair
 from helpers.local_faults import cut_off_primary, restart
@@ -25,8 +28,8 @@ from helpers.written_rows import NAMESPACE, POOL, count_failures
 def read_advice(database: LocalPostgreSQL, primary: LocalCluster) -> list[str]:
     """Return what status says about accounts that cannot log in with the passwords in the Secret, if anything."""
     client = database.clients[primary.context]
-    verifiers = parse_roles(inspect_member(client, NAMESPACE, primary.member.name, 10))
-    return find_changed_passwords(client, database.database, verifiers)
+    verifiers = parse_roles(describe_member(client, NAMESPACE, primary.member.name, 10))
+    return [each.advice for each in find_changed_passwords(client, database.database, verifiers)]
 
 
 @pytest.mark.parametrize(

@@ -17,11 +17,13 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresq
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.addresses import find_closed_addresses
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.leader import Switchover
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.members import (
-    find_dangers,
     find_member_problems,
-    find_member_warnings,
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.settings import POSTGRESQL
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.status import (
+    find_dangers,
+    find_member_warnings,
+)
 from helpers.last_member import go_on_alone, read_offer
 from helpers.local_faults import dropped, empty_volume, frozen, frozen_child, lagging, restart, stopped, wipe_disk
 from helpers.local_postgresql import LocalCluster, LocalPostgreSQL
@@ -42,12 +44,15 @@ def switch_over(database: LocalPostgreSQL, target: LocalCluster) -> None:
 def test_status_sees_alter_system(database: LocalPostgreSQL, name: str) -> None:
     primary = database.await_healthy()[0]
     samples, before = database.read_samples(), primary.query(f"SHOW {name}")
-    assert find_dangers(samples) + find_member_warnings(samples) + find_member_problems(samples, 3, 0) == []
+    assert (
+        find_dangers("db/one", samples) + find_member_warnings("db/one", samples) + find_member_problems(samples, 3, 0)
+        == []
+    )
     primary.run("psql", "-c", f"ALTER SYSTEM SET {name} = 'off'", "-c", "SELECT pg_reload_conf()")
-    (line,) = wait_for(lambda: find_dangers(database.read_samples()))
-    assert f"{primary.member.name} runs with another {name}" in line
+    (line,) = wait_for(lambda: find_dangers("db/one", database.read_samples()))
+    assert f"{primary.member.name} runs with another {name}" in str(line)
     primary.run("psql", "-c", f"ALTER SYSTEM SET {name} = '{before}'", "-c", "SELECT pg_reload_conf()")
-    wait_until(lambda: not find_dangers(database.read_samples()))
+    wait_until(lambda: not find_dangers("db/one", database.read_samples()))
 
 
 def test_status_sees_a_member_without_a_guard(database: LocalPostgreSQL) -> None:
@@ -65,8 +70,8 @@ def test_status_sees_a_member_without_a_guard(database: LocalPostgreSQL) -> None
 def test_status_sees_guards_that_do_not_reach_each_other(database: LocalPostgreSQL) -> None:
     _primary, first, second = database.await_healthy()
     with dropped([first.member], [second.member], GUARD_PORT):
-        (line,) = wait_for(lambda: find_dangers(database.read_samples()))
-    assert f"the guard of {first.member.name} does not reach {second.member.name}" in line
+        (line,) = wait_for(lambda: find_dangers("db/one", database.read_samples()))
+    assert f"the guard of {first.member.name} does not reach {second.member.name}" in str(line)
 
 
 def test_status_tries_the_address_in_each_cluster(database: LocalPostgreSQL) -> None:
@@ -74,7 +79,7 @@ def test_status_tries_the_address_in_each_cluster(database: LocalPostgreSQL) -> 
     assert find_closed_addresses(database.clients, database.database) == []
     with dropped([first.proxy], [primary.member], PORT), frozen(second.proxy, "pgbouncer"):
         lines = find_closed_addresses(database.clients, database.database)
-    closed = dict(re.findall(r"in (\S+), .* on port ([\d and]+)\.", "\n".join(lines)))
+    closed = dict(re.findall(r"in (\S+), .* on port ([\d and]+)\.", "\n".join(map(str, lines))))
     assert closed == {first.context: "5432 and 6432", second.context: "6432"}
 
 

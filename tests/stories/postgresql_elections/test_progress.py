@@ -15,6 +15,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._guard.pla
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql import change
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.roll import SetupRoll
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.status import find_alarms
 from helpers.false_clocks import install_clock, set_clock
 from helpers.local_clients import (
     JAVA_DRIVER,
@@ -34,7 +35,7 @@ PROMISED_SECONDS = 20  # in which a primary with a disk that hangs is replaced
 
 def read_alarms(database: LocalPostgreSQL) -> str:
     """Return the alarms that status reads in the members, joined by spaces."""
-    return " ".join(each["alarm"] for each in database.read_samples())
+    return " ".join(each.advice for each in find_alarms("", database.read_samples()))
 
 
 def await_writable(database: LocalPostgreSQL, value: float) -> None:
@@ -132,7 +133,7 @@ def test_site_does_not_fail_for_commits_that_have_only_waited_until_now(database
         roll = SetupRoll(module, database.clients, database.cluster, bool)
         _primary, one, other = database.await_healthy()
         with frozen_child(one.member, "walreceiver"), frozen_child(other.member, "walreceiver"):
-            wait_until(lambda: any(each["alarm"] for each in roll.read().samples))
+            wait_until(lambda: find_alarms("", roll.read().samples))
         change._require_writes(roll)
 
     database.call(check, wait_timeout=TIMEOUT)

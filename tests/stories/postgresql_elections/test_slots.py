@@ -9,6 +9,7 @@ from pathlib import Path
 
 import pytest
 
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.status import find_missing_slots
 from helpers.local_changes import complete_entries, declare
 from helpers.local_faults import cut, cut_off, dropped, frozen_child, request_switchover, restart, slow_link
 from helpers.local_postgresql import LocalCluster, LocalPostgreSQL, make_postgresql
@@ -51,7 +52,7 @@ def await_primary(*clusters: LocalCluster) -> LocalCluster:
 
 def await_slots(database: LocalPostgreSQL) -> None:
     """Wait until no member reports a missing slot."""
-    wait_until(lambda: not any(each["details"]["missing_slots"] for each in database.read_samples()))
+    wait_until(lambda: not find_missing_slots("", database.read_samples()))
 
 
 def write_alone(primary: LocalCluster, megabytes: int) -> None:

@@ -130,7 +130,7 @@ def test_etcd_without_addresses_does_not_stop_postgresql(lab: Lab) -> None:
 def test_removed_entry_is_kept_and_shown(lab: Lab) -> None:
     write_inventory(lab, ORDERS)
     for output in (succeed(lab, "site"), succeed(lab, "status")):
-        assert "money/billing is not in the inventory, so site neither changes nor deletes it" in output
+        assert "money/billing: it is not in the inventory, so site neither changes nor deletes it" in output
         assert "money/billing" in re.findall(HEALTHY, output)
 
 
@@ -140,7 +140,7 @@ def test_removed_entry_is_kept_and_shown(lab: Lab) -> None:
 @pytest.mark.usefixtures("site")
 def test_changed_name_is_warned_of(lab: Lab, variables: dict[str, Any]) -> None:
     output = succeed(lab, "site", "--check", postgresql_clusters=[], **variables)
-    assert "postgresql/orders is not in the inventory, so site neither changes nor deletes it" in output
+    assert "postgresql/orders: it is not in the inventory, so site neither changes nor deletes it" in output
 
 
 @pytest.mark.usefixtures("site")

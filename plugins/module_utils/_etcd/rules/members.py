@@ -11,6 +11,8 @@ import re
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, NamedTuple
 
+from ..._findings import commands
+from ..._findings.finding import Finding, Severity
 from ..._kube.networks import is_host, is_url
 from ..._kubeblocks.rules.members import ListedMember, MemberSample, MemberState, find_missing_members
 
@@ -107,26 +109,25 @@ def find_member_problems(samples: Sequence[MemberSample], replicas: int, unavail
     return problems
 
 
-def find_alarms(samples: Iterable[MemberSample]) -> list[str]:
-    """Return a line for each type of alarm that any member reports.
+def find_alarms(key: str, samples: Iterable[MemberSample]) -> list[Finding]:
+    """Return a finding for each kind of alarm that is active in the etcd ``key``, such as NOSPACE."""
+    repair = commands.repair(key)
+    findings = []
+    for alarm in sorted({sample.get("alarm", "") for sample in samples} - {""}):
+        message = f"alarm {alarm} is active, so etcd refuses all writes"
+        findings.append(Finding("status.alarm", key, message, "", f"Run {repair}, which ends it", command=repair))
+    return findings
 
-    Alarms do not end by themselves, even if there is room again.
-    """
-    alarms = sorted({alarm for sample in samples if (alarm := sample.get("alarm"))})
-    return [f"alarm {alarm} is active, so etcd refuses all writes. Run repair, which ends it" for alarm in alarms]
 
-
-def find_changed_urls(samples: Iterable[MemberSample]) -> list[str]:
-    """Return a line for each member whose entry in the member list has something invalid in place of a URL.
-
-    Every client of etcd can change the member list.
-    """
+def find_changed_urls(key: str, samples: Iterable[MemberSample]) -> list[Finding]:
+    """Return a warning for each member of the etcd ``key`` that has something else than URLs in the member list."""
     listed = [member for sample in samples for member in sample["members"]]
-    return [
-        f"{name}: the member list has something else than URLs for it, which is ignored. Correct it with etcdctl "
-        "member update, and find out who changed it"
-        for name in sorted({member["name"] or member["id"] for member in listed if member.get("has_other_urls")})
-    ]
+    findings = []
+    for name in sorted({member["name"] or member["id"] for member in listed if member.get("has_other_urls")}):
+        message = f"{name}: the member list has something else than URLs for it, which is ignored"
+        cure = "Correct it with etcdctl member update, and find out who changed it"
+        findings.append(Finding("status.member_list", key, message, remediation=cure, severity=Severity.WARN))
+    return findings
 
 
 def _find_disagreements(answering: Sequence[MemberSample]) -> list[str]:

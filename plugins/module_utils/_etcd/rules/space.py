@@ -9,6 +9,8 @@ from __future__ import annotations
 import re
 from collections.abc import Mapping, Sequence
 
+from ..._findings import commands
+from ..._findings.finding import Finding, Severity
 from ..._kubeblocks.rules.members import MemberSample
 from ..._report import format_size
 from .member_status import MemberStatus
@@ -24,15 +26,21 @@ def parse_space(text: str) -> tuple[int, int]:
     return values.get("mvcc_db_total_size_in_bytes", 0), values.get("server_quota_backend_bytes", 0)
 
 
-def find_space_problems(samples: Sequence[MemberSample]) -> list[str]:
-    """Return a line for each member whose database uses 80 % of its quota or more."""
-    return [
-        f"{sample['context']} {sample['pod']}: its database uses {100 * size // quota} % of its quota "
-        f"({format_size(size)} of {format_size(quota)}). When it is full, etcd refuses writes. Delete old keys, then "
-        "run repair with repair_compact"
-        for sample in samples
-        if (size := sample.get("size", 0)) >= _WARN_FROM * (quota := sample.get("quota", 0)) > 0
-    ]
+def find_space_problems(key: str, samples: Sequence[MemberSample]) -> list[Finding]:
+    """Return a warning for each member of the etcd ``key`` whose database uses at least 80 % of its quota."""
+    findings = []
+    for sample in samples:
+        size = sample.get("size", 0)
+        quota = sample.get("quota", 0)
+        if size >= _WARN_FROM * quota > 0:
+            message = (
+                f"{sample['context']} {sample['pod']}: its database uses {100 * size // quota} % of its quota "
+                f"({format_size(size)} of {format_size(quota)})"
+            )
+            impact = "when it is full, etcd refuses writes"
+            cure = f"Delete old keys, then run {commands.compact(key)}"
+            findings.append(Finding("status.quota", key, message, impact, cure, Severity.WARN))
+    return findings
 
 
 def has_room_to_defragment(free: int, used: int) -> bool:

@@ -1,8 +1,5 @@
 # Private to this collection.
-"""Define what the playbooks need to know about a database engine without asking a cluster.
-
-CONTRIBUTING.md says how to add an engine.
-"""
+"""Define what the playbooks need to know about a database engine without asking a cluster."""
 
 from __future__ import annotations
 
@@ -69,16 +66,18 @@ class EngineRules(ABC):
         """
 
     @abstractmethod
-    def find_alarms(self, samples: Sequence[MemberSample]) -> list[str]:
-        """Return a line for each problem of the members that does not end by itself, so that waiting is useless."""
+    def find_alarms(self, key: str, samples: Sequence[MemberSample]) -> list[Finding]:
+        """Return a finding for each reason why the database ``key`` refuses writes although its members run."""
 
     @abstractmethod
-    def find_warnings(self, samples: Sequence[MemberSample]) -> list[str]:
-        """Return a line for each thing that a person should know about the members although the database works."""
+    def find_warnings(self, key: str, samples: Sequence[MemberSample]) -> list[Finding]:
+        """Return a warning for each problem of the members that does not stop the writes of the database ``key``."""
 
     @abstractmethod
-    def find_unfinished_change(self, cluster: Mapping[str, Any], samples: Sequence[MemberSample]) -> list[str]:
-        """Return lines that say which change of this Cluster the playbook site has not finished, if any."""
+    def find_unfinished_change(
+        self, key: str, cluster: Mapping[str, Any], samples: Sequence[MemberSample]
+    ) -> list[Finding]:
+        """Return a warning for each change of the Cluster of the database ``key`` that ``site`` has not finished."""
 
     @abstractmethod
     def make_probe(self, pod: str, apis: Mapping[str, str]) -> list[str]:

@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections.abc import Collection, Mapping
 from typing import Any
 
+from ..._findings import commands
 from ..._findings.finding import Finding, Severity
 
 # A new Cluster gets this annotation if it takes the name of a deleted Cluster that has members in a marked context.
@@ -81,5 +82,6 @@ def check_former_pods(name: str, pods: Collection[str]) -> list[Finding]:
             "clients and members of the new Cluster may connect to them and get old data",
             "Run failback, which stops them and keeps their volumes",
             severity=Severity.WARN,
+            command=commands.FAILBACK,
         )
     ]

@@ -12,6 +12,8 @@ from collections.abc import Collection, Iterable, Mapping
 from dataclasses import dataclass
 from typing import Any
 
+from ..._findings import commands
+from ..._findings.finding import Finding, Severity, advise
 from ..._kube.compare import contains
 from ..._kube.networks import is_ip
 from ..._kube.ownership import FIELD_MANAGER, OWN_LABELS
@@ -116,18 +118,22 @@ def is_intact(observed: Mapping[str, Any] | None, desired: Mapping[str, Any]) ->
     return contains(observed, desired) and selectors[0] == selectors[1]
 
 
-def find_wrong_links(links: Iterable[Link], objects: Objects) -> list[str]:
-    """Return a line for each member that some cluster would not reach through its link.
+def find_wrong_links(key: str, links: Iterable[Link], objects: Objects) -> list[Finding]:
+    """Return a failure for each link of the database ``key`` that is missing, or leads to a wrong address.
 
-    There is also a line for each foreign EndpointSlice that diverts a link. Only the clusters in ``objects`` are
-    checked, and only the links to members in these clusters.
+    ``objects`` has the Services and EndpointSlices of each context that was read. A link is skipped if the context of
+    its member was not read.
     """
-    lines = []
-    for link in (each for each in links if each.context in objects):
-        problem = _find_problem(link, objects)
-        lines += [f"the load balancer of {link.pod} in {link.context} {problem}. Run site"] if problem else []
-        lines += _find_foreign_targets(link, objects)
-    return lines
+    findings = []
+    for link in links:
+        if link.context not in objects:
+            continue
+        if problem := _find_problem(link, objects):
+            message = f"the load balancer of {link.pod} in {link.context} {problem}"
+            findings.append(advise("status.link", key, message, commands.SITE, Severity.FAIL))
+        for message in _find_foreign_targets(link, objects):
+            findings.append(Finding("status.link", key, message, remediation="Delete it"))
+    return findings
 
 
 def _find_problem(link: Link, objects: Objects) -> str:
@@ -152,7 +158,7 @@ def _find_problem(link: Link, objects: Objects) -> str:
 def _find_foreign_targets(link: Link, objects: Objects) -> list[str]:
     """Return a line for each foreign EndpointSlice that takes a share of the connections through this link."""
     return [
-        f"{context}: the EndpointSlice {namespace}/{name} leads {link.name} to another address. Delete it"
+        f"{context}: the EndpointSlice {namespace}/{name} leads {link.name} to another address"
         for context, bodies in objects.items()
         if context != link.context
         for (kind, namespace, name), body in bodies.items()

@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Any
 
+from ..._findings import commands
 from ..._findings.finding import Finding, Severity
 
 # States of a mark: about to be written, followed by the operator, about to be removed.
@@ -69,6 +70,7 @@ def _report_active_mark(name: str, entry: Mapping[str, Any]) -> Finding:
         "the operator and site skip it",
         "When the cluster is permanently back, run failback",
         severity=Severity.INFO,
+        command=commands.FAILBACK,
     )
 
 
@@ -79,8 +81,9 @@ def _report_interrupted_mark(name: str, context: str) -> Finding:
         name,
         f"a failover of context {context} was interrupted before it changed the operator",
         "site does not complete it, and the operator cannot start while this context is dead",
-        f"Run failover again, or failback with failover_names: [{context}] if the cluster is alive",
+        f"Run failover again, or failback with -e failover_names={context} if the cluster is alive",
         severity=Severity.WARN,
+        command=commands.FAILOVER,
     )
 
 
@@ -93,6 +96,7 @@ def _report_dropped_mark(name: str, context: str, deployments: Sequence[str]) ->
         "somebody ran Helm without the mark, and the operator cannot start while this context is dead",
         "Run site or failover to restore the mark, or failback if the cluster is alive",
         severity=Severity.WARN,
+        command=commands.SITE,
     )
 
 
@@ -103,6 +107,6 @@ def _report_unrecorded_mark(name: str, context: str) -> Finding:
         name,
         f"context {context} is marked, but there is no record of the mark",
         "without a record it is unknown which members were there, and changes to their databases are not prevented",
-        f"Run failover with failover_names: [{context}] to record the mark, or failback to remove it",
+        f"Run failover with -e failover_names={context} to record the mark, or failback to remove it",
         severity=Severity.WARN,
     )

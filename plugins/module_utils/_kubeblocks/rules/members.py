@@ -10,6 +10,7 @@ import re
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, NotRequired, TypedDict, cast
 
+from ..._findings.finding import Finding, Severity
 from ..._kube.certificates import find_first_expiry, find_overdue_time
 from .database import Database
 from .quorum import Member
@@ -51,7 +52,7 @@ class MemberState(TypedDict):
     linearizable: bool  # whether a read through this member reached the quorum
     members: Sequence[ListedMember]  # the member list; only the leader reports it, because one list is enough
     cluster_version: NotRequired[str]  # the format of the data, which changes when all members have a new version
-    alarm: NotRequired[str]  # the first active alarm, because of which writes are refused
+    alarm: NotRequired[str]  # the first active alarm of an etcd, because of which writes are refused
     size: NotRequired[int]  # the bytes of its data, 0 if unknown
     quota: NotRequired[int]  # the bytes that its data may have, 0 if unknown
     free: NotRequired[int]  # the free bytes in its volume
@@ -59,7 +60,9 @@ class MemberState(TypedDict):
     role: NotRequired[str]  # its role in words, if "leader" or "follower" is not enough
     expires: NotRequired[float]  # when the first of its certificates expires, in seconds since the epoch
     overdue: NotRequired[float]  # when the first certificate that we have issued has a quarter of its life left
-    details: NotRequired[Mapping[str, Any]]  # further facts, which only its engine understands
+    heard: NotRequired[Sequence[str]]  # the other members that it hears, if it knows that
+    # The Report of a member of PostgreSQL. It can have secrets, so ``publish_sample`` leaves it out of results.
+    report: NotRequired[object]
     is_unknown: NotRequired[bool]  # it runs, but has not said in time whether it works
     is_evicted: NotRequired[bool]  # its Pod is being deleted, and it still answers
 
@@ -73,26 +76,33 @@ class MemberSample(MemberState):
     address: str
     node_address: str
     role_label: NotRequired[str]  # the role that KubeBlocks has written on its Pod, if any
+    is_forbidden: NotRequired[bool]  # the credential may not run commands in its Pod
     error: str  # why the member was not asked or did not respond; empty if it responded
 
 
-def select_members(database: Database, samples: Iterable[MemberSample]) -> tuple[list[MemberSample], list[str]]:
+def publish_sample(sample: MemberSample) -> dict[str, Any]:
+    """Return a sample as plain data without secrets, for the result of a module."""
+    return {name: value for name, value in sample.items() if name != "report"}
+
+
+def select_members(database: Database, samples: Iterable[MemberSample]) -> tuple[list[MemberSample], list[Finding]]:
     """Separate the samples of real members from those of other Pods that have the labels of a member.
 
-    Returns the samples of the members, and a line that warns of each other Pod. Anybody who may create Pods in a data
-    plane can give them these labels. ``database`` is the database as the control plane has it. If it has no replicas,
-    its members are unknown, and all samples are accepted.
+    Returns the samples of the members, and a warning for each other Pod. Anybody who may create Pods in a data plane
+    can give them these labels. ``database`` is the database as the control plane has it. If it has no replicas, its
+    members are unknown, and all samples are accepted.
     """
-    members, others = list[MemberSample](), list[str]()
+    members = []
+    others = []
     for sample in samples:
-        context, pod = sample["context"], sample["pod"]
+        context = sample["context"]
+        pod = sample["pod"]
         if not database.replicas or (pod in database.pods and database.get_context(pod) in ("", context)):
             members.append(sample)
         else:
-            others.append(
-                f"{context} {pod}: this Pod has the labels of a member, but {database.key} has no such member there. "
-                "It is ignored. Find out who created it"
-            )
+            message = f"Pod {pod} has the labels of a member, but {database.key} has no such member there"
+            cure = "Find out who created it"
+            others.append(Finding("status.foreign_object", context, message, "it is ignored", cure, Severity.WARN))
     return members, others
 
 

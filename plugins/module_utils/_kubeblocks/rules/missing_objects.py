@@ -13,6 +13,7 @@ from collections import Counter
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import Any
 
+from ..._findings.finding import Finding, Severity
 from .agreement import Version, choose_version, list_versions, select_accepted
 from .database import PLACEMENT_ANNOTATION, POD_NAME_LABEL, Database
 from .services import STAND_IN_LABEL
@@ -74,18 +75,23 @@ def list_needed(database: Database) -> set[Key]:
     return config_maps | {("Service", pod) for pod in services}
 
 
-def find_foreign_services(services: Iterable[Mapping[str, Any]], owners: Collection[str]) -> list[str]:
-    """Return a line for each Service that was not created by the operator, and is no stand-in Service.
+def find_foreign_services(
+    context: str, services: Iterable[Mapping[str, Any]], owners: Collection[str]
+) -> list[Finding]:
+    """Return a warning for each of these Services in a context that the operator did not create for the database.
 
-    ``services`` are the Services with the labels of the database in one data plane. ``owners`` has the UIDs of the
-    database's Component and InstanceSet.
+    ``owners`` are the objects in the control plane to which the operator's Services belong. Stand-in Services are ours.
     """
-    return [
-        f"Service {body['metadata']['name']}: it has the labels of this database, but the operator did not create it. "
-        "No playbook uses it. Delete it if clients must not reach the members through it"
-        for body in services
-        if not _is_of_operator(body, owners) and STAND_IN_LABEL not in (body["metadata"].get("labels") or {})
-    ]
+    findings = []
+    for body in services:
+        if not _is_of_operator(body, owners) and STAND_IN_LABEL not in (body["metadata"].get("labels") or {}):
+            name = body["metadata"]["name"]
+            message = f"Service {name}: it has the labels of this database, but the operator did not create it"
+            cure = "Delete it if clients must not reach the members through it"
+            findings.append(
+                Finding("status.foreign_object", context, message, "no playbook uses it", cure, Severity.WARN)
+            )
+    return findings
 
 
 def _describe_doubt(key: Key, version: Version, lacking: Sequence[str]) -> str:

@@ -50,7 +50,8 @@ class QuorumState:
     spare: int  # the healthy voters above the quorum without the lost contexts; negative if there are too few
     spare_after_next: Mapping[str, int]  # failure domain → the spare if that domain is lost too
     verdict: str  # SAFE, NO_SPARE or LOST
-    message: str
+    counts: str  # how many members vote, in words
+    message: str  # the counts, and which further failure would stop writes
 
     def as_dict(self) -> dict[str, Any]:
         """Return all fields as a dictionary, for the result of a module."""
@@ -79,6 +80,7 @@ def calculate_quorum(
     by_domain = Counter(get_failure_domain(member["domain"], failure_domains or {}) for member in remaining)
     spare = len(remaining) - required
     spare_after_next = {domain: spare - count for domain, count in sorted(by_domain.items())}
+    counts = f"{len(remaining)} of {len(voters)} members vote"
     verdict = SAFE if spare > 0 else NO_SPARE if spare == 0 else LOST
     return QuorumState(
         voters=len(voters),
@@ -91,7 +93,8 @@ def calculate_quorum(
         spare=spare,
         spare_after_next=spare_after_next,
         verdict=verdict,
-        message=_describe_quorum(len(voters), required, len(remaining), spare_after_next),
+        counts=counts,
+        message=f"{counts}: {_describe_next(spare, spare_after_next)}",
     )
 
 
@@ -104,18 +107,19 @@ def add_coordinator(own: QuorumState, key: str, other: QuorumState) -> QuorumSta
     domains = sorted({*own.spare_after_next, *other.spare_after_next})
     after_next = {name: min(each.spare_after_next.get(name, each.spare) for each in (own, other)) for name in domains}
     weaker = min(own, other, key=lambda each: each.spare)
-    counts = [f"{each.healthy_outside} of {each.voters}" for each in (own, other)]
-    message = f"{counts[0]} members are healthy, and {counts[1]} of {key}: {_describe_next(weaker.spare, after_next)}"
-    now = min(own.spare_now, other.spare_now)
-    return replace(
-        own, spare_now=now, spare=weaker.spare, spare_after_next=after_next, verdict=weaker.verdict, message=message
+    counts = (
+        f"{own.healthy_outside} of {own.voters} members are healthy, "
+        f"and {other.healthy_outside} of {other.voters} of {key}"
     )
-
-
-def _describe_quorum(voters: int, required: int, remaining: int, spare_after_next: Mapping[str, int]) -> str:
-    """Return a sentence that says how many members vote, and which further failure would stop writes."""
-    summary = _describe_next(remaining - required, spare_after_next)
-    return f"{remaining} of {voters} members vote: {summary}"
+    return replace(
+        own,
+        spare_now=min(own.spare_now, other.spare_now),
+        spare=weaker.spare,
+        spare_after_next=after_next,
+        verdict=weaker.verdict,
+        counts=counts,
+        message=f"{counts}: {_describe_next(weaker.spare, after_next)}",
+    )
 
 
 def _describe_next(left: int, spare_after_next: Mapping[str, int]) -> str:

@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections.abc import Collection, Mapping
 from typing import Any
 
+from ..._findings import commands
 from ..._findings.finding import Finding, Severity
 from ..._kube.certificates import OVERDUE_SHARE, RENEWAL_SHARE
 from ..._report import describe_duration, describe_end
@@ -31,6 +32,7 @@ def check_operator_tokens(tokens: Mapping[str, Mapping[str, float]], marked: Col
             "without a valid token the operator cannot access the cluster",
             "When the cluster is available, run site to create a new one",
             severity=Severity.INFO if context in marked else Severity.WARN,
+            command=commands.SITE,
         )
         for context, token in tokens.items()
         if token["left"] <= _find_late(token)
@@ -46,17 +48,18 @@ def is_overdue(token: Mapping[str, float]) -> bool:
     return token["left"] < min(OVERDUE_SHARE * token["lifetime"], _find_late(token))
 
 
-def find_overdue_tokens(tokens: Mapping[str, Mapping[str, float]], marked: Collection[str]) -> list[str]:
-    """Return a line for status for each token of the operator that is overdue.
+def find_overdue_tokens(tokens: Mapping[str, Mapping[str, float]], marked: Collection[str]) -> list[Finding]:
+    """Return a failure for ``status`` for each unmarked context whose token is overdue.
 
-    ``tokens`` maps each context to ``left`` and ``lifetime`` in seconds. The ``marked`` contexts are skipped, because
-    the operator does not use their tokens, and ``failback`` renews them.
+    ``tokens`` has the seconds ``left`` and the ``lifetime`` of the operator's token for each context.
     """
-    return [
-        f"the operator's token for {context} {describe_end(token['left'])}. Run site when all unmarked clusters respond"
-        for context, token in tokens.items()
-        if context not in marked and is_overdue(token)
-    ]
+    findings = []
+    for context, token in tokens.items():
+        if context not in marked and is_overdue(token):
+            message = f"the operator's token for {context} {describe_end(token['left'])}"
+            cure = "Run site when all unmarked clusters respond"
+            findings.append(Finding("status.token", context, message, remediation=cure, command=commands.SITE))
+    return findings
 
 
 def _find_late(token: Mapping[str, float]) -> float:

@@ -10,12 +10,14 @@ from __future__ import annotations
 import base64
 import hashlib
 import hmac
+import json
 import re
 import stringprep
 import unicodedata
 from collections.abc import Collection, Iterable, Mapping, Sequence
 
 from ..._guard.places import API_USER, EXPORTER, GUARDED, OTHER, OUTSIDERS, POOLER, REWINDER
+from ..._guard.report import MemberReport
 
 ROLES = ("postgres", "replicator", REWINDER, POOLER, EXPORTER)
 OF_MEMBERS = (*GUARDED, "guard", API_USER, "etcd")
@@ -24,11 +26,12 @@ ACCOUNTS = (*OUTSIDERS, *OF_MEMBERS)
 # passwords are the new ones. While it is SWITCHED, they are the old ones.
 STEP, OFFERED, SWITCHED = "step", "offered", "switched"
 READ_ROLES = f"""
-SELECT concat('role ', rolname, ' ', CASE
+SELECT jsonb_object_agg(rolname, coalesce(CASE
   WHEN rolcanlogin AND coalesce(rolvaliduntil > now(), true)
     AND (rolconnlimit < 0 OR rolconnlimit > 0 AND rolname = '{EXPORTER}')
     AND (rolreplication OR rolname <> 'replicator') THEN rolpassword
-  WHEN rolpassword IS NOT NULL THEN 'locked' END) FROM pg_authid WHERE rolname = ANY ('{{{",".join(ROLES)}}}')
+  WHEN rolpassword IS NOT NULL THEN 'locked' END, ''))::text
+FROM pg_authid WHERE rolname = ANY ('{{{",".join(ROLES)}}}')
 """  # noqa: S608 - constants
 # A verifier must not get into the log, or into pg_stat_statements.
 _OFF = {"log_statement": "none", "log_min_error_statement": "panic", "log_min_duration_statement": -1}
@@ -121,13 +124,17 @@ def make_verifier(password: str, salt: bytes, iterations: int = _ITERATIONS) -> 
     return f"SCRAM-SHA-256${iterations}:{salt_text}${stored_text}:{server_text}"
 
 
-def parse_roles(output: str) -> dict[str, str]:
-    """Return the verifier of each of our roles that exists, by role, from the output of READ_ROLES.
+def parse_roles(answer: MemberReport) -> dict[str, str]:
+    """Return the verifier of each of our roles that exists, by role, from a member's answer to READ_ROLES.
 
     The value is empty for a role without a password, and ``locked`` for a role that has a password but may not log in
-    as it must.
+    as it must. The result is empty if the server has not answered that query, or if its answer is invalid.
     """
-    return dict(re.findall(rf"^role ({'|'.join(ROLES)}) (\S*)$", output, re.MULTILINE))
+    try:
+        verifiers = json.loads(answer.answers["roles"])
+        return {role: str(verifiers[role]) for role in ROLES if role in verifiers}
+    except (ValueError, LookupError, TypeError, RecursionError):
+        return {}
 
 
 def fits_verifier(password: str, verifier: str) -> bool:

@@ -14,15 +14,16 @@ from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime
 from typing import Any
 
-from ..._findings.finding import Finding
+from ..._findings import commands
+from ..._findings.finding import Finding, Severity, advise
 from ..._guard import places
 from ..._guard.backup.archive import SEGMENT_BYTES, Source, describe_time, get_number
 from ..._guard.backup.recovery import RestoredDatabase
 from ..._guard.election.election import Position
+from ..._guard.report import MemberReport
 from ..._kube.quantities import parse_size
 from ..._kubeblocks.rules.agreement import make_id
 from ..._report import DAY, describe_duration, format_size, make_line
-from .members import split_output
 from .parameters import Problem
 from .roles import show
 from .settings import ARCHIVE_COMMAND
@@ -31,8 +32,8 @@ from .setup import Setup
 # Key in the user's Secret → its name in the settings of the store.
 CREDENTIALS = {"AWS_ACCESS_KEY_ID": "access_key_id", "AWS_SECRET_ACCESS_KEY": "secret_access_key"}
 READ_ARCHIVING = f"""
-SELECT 'archives ' || (current_setting('archive_mode') = 'always' AND current_setting('archive_command') =
-  '{ARCHIVE_COMMAND}' AND coalesce(current_setting('archive_library', true), '') = '')
+SELECT (current_setting('archive_mode') = 'always' AND current_setting('archive_command') =
+  '{ARCHIVE_COMMAND}' AND coalesce(current_setting('archive_library', true), '') = '')::text
 """
 _KEY_LENGTH, _LEAST_MEMORY = 20, 2**29
 _NAME = "[a-z0-9]([-a-z0-9.]*[a-z0-9])?"
@@ -336,57 +337,77 @@ class Archiving:
     def problem(self) -> str:
         """Return why the member does not archive its WAL in time, or an empty string if it does."""
         if self.is_replaced:
-            return "it runs with another archive_mode, archive_command or archive_library. Run site"
+            return "it runs with another archive_mode, archive_command or archive_library"
         waiting = self.ages.get("waiting", -1)
         if waiting > _LATE_SECONDS or (waiting >= 0 and self.error):
             return f"WAL has waited for {describe_duration(waiting)} ({self.error or 'the store is too slow'})"
         return ""
 
 
-def parse_archiving(output: str) -> dict[str, Any]:
-    """Return the fields of an ``Archiving``, from the output of the command ``inspect`` with READ_ARCHIVING.
-
-    The result is empty if the member has no backups, or if its answer is invalid.
-    """
-    lines = split_output(output)
+def parse_archiving(answer: MemberReport) -> Archiving | None:
+    """Return the state of a member's backups from its report, or None if it has no backups or the state is invalid."""
     try:
-        answer = json.loads(lines["archiving"])
-        known = {"base", "wal", "tested", "survey", "waiting"} & answer["ages"].keys()
-        return {
-            "ages": {name: max(0, int(answer["ages"][name])) % 2**40 for name in known},
-            "has_hole": bool(answer.get("has_hole")),
-            "has_dropped": places.DROPPED.name in answer,
-            "is_replaced": lines.get("archives") == "false",
-            "error": make_line(answer.get(places.ARCHIVE_ERROR.name, "")),
-            "backup_error": make_line(answer.get(places.BACKUP_ERROR.name, "")),
-        }
+        notes = json.loads(answer.archiving)
+        known = {"base", "wal", "tested", "survey", "waiting"} & notes["ages"].keys()
+        return Archiving(
+            ages={name: max(0, int(notes["ages"][name])) % 2**40 for name in known},
+            has_hole=bool(notes.get("has_hole")),
+            has_dropped=places.DROPPED.name in notes,
+            is_replaced=answer.answers.get("archives") == "false",
+            error=make_line(notes.get(places.ARCHIVE_ERROR.name, "")),
+            backup_error=make_line(notes.get(places.BACKUP_ERROR.name, "")),
+        )
     except (ValueError, LookupError, TypeError, AttributeError, OverflowError, RecursionError):
-        return {}
+        return None
 
 
-def check_backups(members: Mapping[str, Archiving]) -> tuple[list[str], list[str]]:
-    """Return the failures of the backups, and the other lines that ``status`` shows about them.
+def describe_backups(members: Mapping[str, Archiving]) -> str:
+    """Return the ages of the last base backup, archived WAL and restore test in words, from the members' states."""
+    if not members:
+        return "it has no backups. See postgresql_backup_key_file"
+    latest = _get_latest(members)
+    wal = [each.ages["wal"] for each in members.values() if "wal" in each.ages]
+    ages = {
+        "base backup": latest.ages.get("base"),
+        "archived WAL": min(wal, default=None),
+        "restore test": latest.ages.get("tested"),
+    }
+    return ", ".join(_describe_age(name, age) for name, age in ages.items())
 
-    The first of the other lines has the ages of the last base backup, archived WAL and restore test. ``members`` is by
-    Pod, and both lists are empty if it is empty. Each member can archive all WAL, so archiving only counts as failed if
-    it fails in all of them.
+
+def _get_latest(members: Mapping[str, Archiving]) -> Archiving:
+    """Return the state of the member that has listed the store last."""
+    return min(members.values(), key=lambda each: each.ages.get("survey", math.inf))
+
+
+def check_backups(key: str, members: Mapping[str, Archiving]) -> list[Finding]:
+    """Return the findings about the backups of the database ``key``, from the state of each healthy member by Pod.
+
+    A member that cannot archive is only a failure if no other member can, because each of them archives all WAL.
     """
     if not members:
-        return [], []
-    latest = min(members.values(), key=lambda each: each.ages.get("survey", math.inf))
-    wal = [each.ages["wal"] for each in members.values() if "wal" in each.ages]
-    ages = {"base backup": latest.ages.get("base"), "archived WAL": min(wal, default=None)}
-    ages["restore test"] = latest.ages.get("tested")
-    lines = [", ".join(_describe_age(name, age) for name, age in ages.items())]
-    lines += [f"{pod} does not archive: {each.problem}" for pod, each in members.items() if each.problem]
-    lines += [f"{pod} cannot take a backup: {each.backup_error}" for pod, each in members.items() if each.backup_error]
-    failures = ["archiving fails in all members"] if all(each.problem for each in members.values()) else []
+        return []
+    findings = []
+    latest = _get_latest(members)
+    if all(each.problem for each in members.values()):
+        findings.append(Finding("status.archiving", key, "archiving fails in all members"))
     if latest.has_hole or all(each.has_dropped for each in members.values()):
-        failures.append("the archive has a hole. A new base backup follows when the store works")
+        cure = "A new base backup follows when the store works"
+        findings.append(Finding("status.archive_hole", key, "the archive has a hole", remediation=cure))
     has_tried = any(each.backup_error for each in members.values())
     if latest.ages.get("base", math.inf if has_tried else 0) > _OLD_SECONDS:
-        failures.append("it has no base backup of the last two days. Run backup")
-    return failures, lines
+        message = "it has no base backup of the last two days"
+        findings.append(advise("status.base_backup", key, message, commands.back_up(key), Severity.FAIL))
+    for pod, each in members.items():
+        message = f"{pod} does not archive: {each.problem}"
+        if each.is_replaced:
+            findings.append(advise("status.archiving", key, message, commands.SITE, Severity.ACT))
+        elif each.problem:
+            findings.append(Finding("status.archiving", key, message, severity=Severity.ACT))
+        if each.backup_error:
+            message = f"{pod} cannot take a backup: {each.backup_error}"
+            findings.append(Finding("status.base_backup", key, message, severity=Severity.ACT))
+    return findings
 
 
 def _describe_age(name: str, seconds: float | None) -> str:

@@ -15,29 +15,31 @@ from typing import Any
 from ..._guard.election.election import EMPTY, MEMBERS, STOPPED, WARM
 from ..._guard.election.health import MAX_LAG
 from ..._guard.places import DEFINITION_VARIABLE
+from ..._guard.report import MemberReport
 from ..._kubeblocks.rules.members import MemberSample, get_pod_phase
 from ..._kubeblocks.rules.roll import RollMember, RollView
-from .members import BAD_SOURCE, Report, find_dangers, find_member_problems, split_output
+from .members import BAD_SOURCE, Report, find_member_problems
 from .parameters import LOADED, Differences, Setting, compare, get_memory, select_too_large
 from .settings import POSTGRESQL, get_parameters
 from .setup import Setup
+from .status import find_dangers
 
 READ_SETTINGS = f"""
-SELECT concat('settings ', jsonb_object_agg(lower(name), jsonb_build_array(
+SELECT (jsonb_object_agg(lower(name), jsonb_build_array(
     reset_val, context, source, coalesce(sourcefile, ''), pending_restart))
-  || jsonb_build_object('{LOADED}', jsonb_build_array(current_setting('{LOADED}', true), '', '', '', false)))
+  || jsonb_build_object('{LOADED}', jsonb_build_array(current_setting('{LOADED}', true), '', '', '', false)))::text
 FROM pg_settings
 """  # noqa: S608 - constants
 _ROOM = 0.25  # of a volume must be free before a member that has used its reserve may write again
 
 
-def parse_settings(output: str) -> dict[str, Setting]:
-    """Return the parameters that a server runs with, by name, from the output of READ_SETTINGS.
+def parse_settings(answer: MemberReport) -> dict[str, Setting]:
+    """Return the parameters that a server runs with, by name, from its answer to READ_SETTINGS.
 
     The result is empty if the server has not answered that query, or if its answer is invalid.
     """
     try:
-        rows = json.loads(split_output(output)["settings"]).items()
+        rows = json.loads(answer.answers["settings"]).items()
         return {
             name: Setting(str(value), str(context), str(source), str(file), bool(is_pending))
             for name, (value, context, source, file, is_pending) in rows
@@ -275,7 +277,7 @@ def make_view(members: Members, reasons: Mapping[str, str], obstacles: Sequence[
     ]
     problems = members.find_problems()
     if not problems and any(reasons.values()):
-        problems = [line.partition(". ")[0] for line in find_dangers(members.samples)]
+        problems = [finding.message for finding in find_dangers("", members.samples)]
         problems += [f"{pod} does not reach etcd" for pod, each in members.reports.items() if not each.settings]
     return RollView(rolled, problems, members.marked, members.unreachable, obstacles)
 

@@ -22,6 +22,7 @@ from ..._guard import (
     metrics,
     passwords,
     places,
+    report,
     server,
     session,
     tls,
@@ -37,7 +38,7 @@ from ..._guard.pooler import cancel_relays, pooler
 # These are imported and not read from the folder, because Ansible only ships the files that a module imports.
 _OF_MEMBERS = (
     *(access, commands, daemon, files, launcher, locks, metrics, passwords, places, server, session, tls),
-    *(volume, wal_files),
+    *(report, volume, wal_files),
     *(archive, backup_commands, recovery, schedule, stop_point, store, wal),
     *(candidacy, election, health, keys, member, peers, pre_stop, turns),
     *(patches, patroni_api, start_patroni, start_patronictl, wrappers),

@@ -310,9 +310,9 @@ def test_member_state() -> None:
 
 def test_alarms() -> None:
     """Check that an alarm is reported once, although each member reports the alarms of all members."""
-    assert find_alarms(make_three_samples()) == []
-    (line,) = find_alarms([*make_three_samples(alarm="NOSPACE"), make_sample(2, alarm="NOSPACE")])
-    assert line.startswith("alarm NOSPACE is active")
+    assert find_alarms("db/one", make_three_samples()) == []
+    (line,) = find_alarms("db/one", [*make_three_samples(alarm="NOSPACE"), make_sample(2, alarm="NOSPACE")])
+    assert line.advice.startswith("alarm NOSPACE is active")
 
 
 def test_member_list_of_a_hostile_client() -> None:

@@ -38,14 +38,14 @@ def test_metrics(text: str, expected: tuple[int, int]) -> None:
 )
 def test_warning(space: dict[str, int], expected: int) -> None:
     sample: Any = {"context": "k8s-1", "pod": "etcd-0", **space}
-    assert len(find_space_problems([sample])) == expected
+    assert len(find_space_problems("db/one", [sample])) == expected
 
 
 def test_message() -> None:
     sample: Any = {"context": "k8s-1", "pod": "etcd-0", "size": 1900 * 2**20, "quota": 2**31}
-    assert find_space_problems([sample]) == [
+    assert [each.advice for each in find_space_problems("db/one", [sample])] == [
         "k8s-1 etcd-0: its database uses 92 % of its quota (1.9 GiB of 2.0 GiB). When it is full, etcd refuses writes. "
-        "Delete old keys, then run repair with repair_compact"
+        "Delete old keys, then run repair -e kubeblocks_database=db/one -e repair_compact=true"
     ]
 
 

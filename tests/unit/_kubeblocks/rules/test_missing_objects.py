@@ -134,10 +134,10 @@ def test_objects_that_the_operator_did_not_create_are_ignored() -> None:
     body = make("Service", "debug", "k8s-1", {"ports": []})
     body["metadata"]["ownerReferences"] = []
     assert plan({"k8s-1": [body], "k8s-2": [body], "k8s-3": []}) == ([], [])
-    (line,) = find_foreign_services([body, make("Service", "env", "k8s-1")], [OWNER])
-    assert line.startswith("Service debug: it has the labels of this database")
+    (line,) = find_foreign_services("k8s-1", [body, make("Service", "env", "k8s-1")], [OWNER])
+    assert line.advice.startswith("Service debug: it has the labels of this database")
     body["metadata"]["labels"] = {STAND_IN_LABEL: "k8s-2"}
-    assert find_foreign_services([body], [OWNER]) == [], "failover creates them"
+    assert find_foreign_services("k8s-1", [body], [OWNER]) == [], "failover creates them"
 
 
 @pytest.mark.parametrize(

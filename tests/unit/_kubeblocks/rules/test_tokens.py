@@ -56,4 +56,6 @@ def test_status_fails_in_the_last_quarter_of_a_token() -> None:
     lives = {"in time": (YEAR / 4, YEAR), "late": (YEAR / 4 - 1, YEAR), "marked": (0, YEAR), "short": (700, HOUR)}
     tokens = {name: {"left": left, "lifetime": lifetime} for name, (left, lifetime) in lives.items()}
     (line,) = find_overdue_tokens(tokens, ["marked"])
-    assert line == "the operator's token for late expires in 91.2 days. Run site when all unmarked clusters respond"
+    assert (
+        line.advice == "the operator's token for late expires in 91.2 days. Run site when all unmarked clusters respond"
+    )

@@ -8,8 +8,10 @@ from typing import Any
 
 import pytest
 
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._findings.finding import Severity
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._guard.backup.archive import SEGMENT_BYTES, Source
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._guard.election.election import Position
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._guard.report import MemberReport
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.backups import (
     CREDENTIALS,
     Archiving,
@@ -17,6 +19,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresq
     check_backups,
     check_same_key,
     check_store_changes,
+    describe_backups,
     describe_databases,
     describe_store_changes,
     find_missing_wal,
@@ -168,29 +171,37 @@ def test_suggested_time_is_the_requested_one(fraction: str) -> None:
 
 def test_status_shows_the_latest_survey() -> None:
     stale = Archiving({"base": 10**6, "wal": 900, "survey": 800}, has_hole=True)
-    assert check_backups({"db-0": stale, "db-1": WELL}) == (
+    assert read_status({"db-0": stale, "db-1": WELL}) == (
         [],
         ["last base backup 2.0 hours ago, last archived WAL 30 s ago, no restore test is known"],
     )
-    assert len(check_backups({"db-0": stale})[0]) == 2
+    assert len(read_status({"db-0": stale})[0]) == 2
 
 
 def test_archiving_only_fails_with_all_members() -> None:
     failing = replace(WELL, ages={**WELL.ages, "waiting": 3}, error="no route")
-    failures, lines = check_backups({"db-0": failing, "db-1": WELL})
+    failures, lines = read_status({"db-0": failing, "db-1": WELL})
     assert not failures and lines[1].startswith("db-0 does not archive") and "no route" in lines[1]
     slow = replace(WELL, ages={**WELL.ages, "waiting": 61})
-    assert check_backups({"db-0": failing, "db-1": slow})[0] == ["archiving fails in all members"]
+    assert read_status({"db-0": failing, "db-1": slow})[0] == ["archiving fails in all members"]
+
+
+def read_status(members: dict[str, Archiving]) -> tuple[list[str], list[str]]:
+    """Return what status says about the backups of these members: its failures, and its other lines."""
+    findings = check_backups("db/one", members)
+    failures = [each.advice for each in findings if each.severity == Severity.FAIL]
+    others = [each.advice for each in findings if each.severity != Severity.FAIL]
+    return failures, [describe_backups(members), *others]
 
 
 def test_first_base_backup_is_only_missed_when_it_has_failed() -> None:
-    assert not check_backups({"db-0": Archiving()})[0]
-    assert check_backups({"db-0": Archiving(backup_error="tablespaces")})[0]
+    assert not read_status({"db-0": Archiving()})[0]
+    assert read_status({"db-0": Archiving(backup_error="tablespaces")})[0]
 
 
 @pytest.mark.parametrize("answer", [[], {"ages": []}, {"ages": {"wal": "x"}}, {"ages": {}, "archive-error": 1}])
 def test_invalid_answer_of_a_member(answer: object) -> None:
-    assert parse_archiving(f"archiving {json.dumps(answer)}") == {}
+    assert parse_archiving(MemberReport(archiving=json.dumps(answer))) is None
 
 
 @pytest.mark.parametrize(

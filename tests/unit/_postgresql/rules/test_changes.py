@@ -8,6 +8,7 @@ from typing import Any
 
 import pytest
 
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._guard.report import MemberReport
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.accounts import (
     ROLES,
     list_wrong_roles,
@@ -325,11 +326,9 @@ def test_differences() -> None:
     ]
 
 
-@pytest.mark.parametrize(
-    "text", ["", "settings", "settings []", 'settings {"a": 1}', 'settings {"a b": [1, 2, 3, 4, 5]}']
-)
+@pytest.mark.parametrize("text", ["", "null", "[]", '{"a": 1}', '{"a b": [1, 2, 3, 4, 5]}'])
 def test_settings_of_a_hostile_member(text: str) -> None:
-    assert parse_settings(text) == {}
+    assert parse_settings(MemberReport(answers={"settings": text})) == {}
 
 
 @pytest.mark.parametrize("other", ["", "locked", "md5abc", "SCRAM-SHA-256$0:YQ==$a:b", make_verifier("other", b"salt")])

@@ -9,6 +9,8 @@ from typing import Any
 import pytest
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._guard.election.health import MAX_LAG
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._guard.report import MemberReport
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.members import publish_sample
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.alone import (
     find_lone_member,
     list_offers,
@@ -17,13 +19,15 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresq
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.members import (
     GuardReport,
     Report,
-    find_dangers,
-    find_foreign_slots,
     find_member_problems,
-    find_member_warnings,
     make_state,
     parse_report,
-    split_output,
+)
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.status import (
+    find_alarms,
+    find_dangers,
+    find_foreign_slots,
+    find_member_warnings,
 )
 
 COMMON = Report("", "db-1", "7", timeline=2, leader="db-0", guard=GuardReport("standby", 2), unsafe=[])
@@ -70,9 +74,11 @@ def test_unsafe_parameters_of_the_running_server() -> None:
     safe = {"fsync": "on", "full_page_writes": "on", "wal_log_hints": "on", "synchronous_commit": "remote_apply"}
     safe["synchronous_standby_names"] = 'ANY 1 ("db-0", "db-1", "db-2")'
     for changed in ({}, *({name: "off"} for name in safe)):
-        server = json.dumps({"settings": safe | changed, "errors": None})
-        report = parse_report("db-0", f"{make_answer(LEADER)}\nserver {server}")
-        assert report and report.unsafe == [*changed] and len(find_dangers(make_samples(report))) == len(changed)
+        answers = {"server": json.dumps({"settings": safe | changed, "errors": None})}
+        report = parse_report("db-0", replace(make_answer(LEADER), answers=answers))
+        assert (
+            report and report.unsafe == [*changed] and len(find_dangers("db/one", make_samples(report))) == len(changed)
+        )
 
 
 def test_who_may_go_on_alone() -> None:
@@ -126,7 +132,8 @@ def test_primary_with_bad_pages_is_named_if_a_replica_needs_it() -> None:
     primary = replace(PRIMARY, has_bad_pages=True)
     assert find_member_problems(make_samples(primary, REPLICA), 2, 0) == []
     assert (
-        "Run switchover" in find_member_problems(make_samples(primary, replace(REPLICA, is_streaming=False)), 2, 0)[-1]
+        "Move the primary"
+        in find_member_problems(make_samples(primary, replace(REPLICA, is_streaming=False)), 2, 0)[-1]
     )
 
 
@@ -143,18 +150,18 @@ WARNINGS: dict[str, dict[str, Any]] = {
 
 @pytest.mark.parametrize("warning", WARNINGS)
 def test_warnings(warning: str) -> None:
-    lines = find_member_warnings(make_samples(PRIMARY, replace(REPLICA, **WARNINGS[warning])))
-    assert [line.partition(".")[0] for line in lines] == [warning]
+    lines = find_member_warnings("db/one", make_samples(PRIMARY, replace(REPLICA, **WARNINGS[warning])))
+    assert [finding.message for finding in lines] == [warning]
 
 
-def make_answer(*members: dict[str, Any], **changed: Any) -> str:
-    """Return the raw output of a member, which by default says that the member is a running primary.
+def make_answer(*members: dict[str, Any], **changed: Any) -> MemberReport:
+    """Return the report of a member, which by default says that the member is a running primary.
 
     ``members`` are the entries of Patroni's list of members, which comes from the coordinator. The keywords replace or
     add fields of what the member's Patroni says about itself.
     """
     own = {"state": "running", "role": "primary", "patroni": {"scope": "db-1"}, **changed}
-    return f"patroni {json.dumps(own)}\ncluster {json.dumps({'members': members})}"
+    return MemberReport(patroni=json.dumps(own), cluster=json.dumps({"members": members}))
 
 
 LEADER = {"name": "db-0", "role": "leader"}
@@ -181,45 +188,46 @@ def test_answers_of_a_primary(case: str) -> None:
 
 
 def test_writes_wait_for_a_replica() -> None:
-    assert make_state(replace(PRIMARY, confirming=[]))["alarm"].startswith("writes wait for a replica")
-    assert make_state(PRIMARY)["alarm"] == make_state(REPLICA)["alarm"] == ""
+    (alarm,) = find_alarms("db/one", make_samples(replace(PRIMARY, confirming=[])))
+    assert alarm.message.startswith("writes wait for a replica")
+    assert find_alarms("db/one", make_samples(PRIMARY, REPLICA)) == []
     assert find(REPLICA) == ["1 of 2 Pods exist", "no primary"]
 
 
 @pytest.mark.parametrize(
     "more",
     [
-        "cluster []",
-        'cluster {"members": [1]}',
-        "config []",
-        "patroni {",
-        "patroni null",
-        'guard {"vote": 1}',
-        'server {"settings": 1}',
+        {"cluster": "[]"},
+        {"cluster": '{"members": [1]}'},
+        {"config": "[]"},
+        {"patroni": "{"},
+        {"patroni": "null"},
+        {"guard": '{"vote": 1}'},
+        {"answers": {"server": '{"settings": 1}'}},
     ],
 )
-def test_answers_of_a_hostile_member(more: str) -> None:
-    own = "patroni " + json.dumps({"state": "a\n$(b)", "role": "replica", "patroni": {"scope": "db-1"}})
+def test_answers_of_a_hostile_member(more: dict[str, Any]) -> None:
+    own = MemberReport(patroni=json.dumps({"state": "a\n$(b)", "role": "replica", "patroni": {"scope": "db-1"}}))
     assert parse_report("db-0", own) == Report("db-0", "db-1", state="a???b?", pending=[], confirming=[])
-    assert parse_report("db-0", f"{own}\n{more}") is None
+    assert parse_report("db-0", replace(own, **more)) is None
+
+
+def test_results_of_modules_have_no_secret_of_a_report() -> None:
+    report = replace(PRIMARY, settings={"primary_conninfo": "s3cret"}, verifiers={"postgres": "s3cret"})
+    (sample,) = make_samples(report)
+    assert "s3cret" not in json.dumps(publish_sample(sample)) + repr(sample)
 
 
 @pytest.mark.parametrize("is_read_only", [False, True])
 def test_read_only_replica_is_named_unless_the_primary_is_too(is_read_only: bool) -> None:
     samples = make_samples(replace(PRIMARY, is_read_only=is_read_only), replace(REPLICA, is_read_only=True))
-    assert any("db-1 would be a read-only primary" in line for line in find_member_warnings(samples)) != is_read_only
+    assert (
+        any("db-1 would be a read-only primary" in each.message for each in find_member_warnings("db/one", samples))
+        != is_read_only
+    )
 
 
 def test_slots_of_others_are_named() -> None:
-    assert find_foreign_slots(make_samples(PRIMARY, REPLICA)) == []
-    (line,) = find_foreign_slots(make_samples(replace(PRIMARY, settings={"slots": {"cdc": {}}}), REPLICA))
-    assert "hold back WAL: cdc." in line
-
-
-@pytest.mark.parametrize("separator", ["\x85", "\u2028", "\u2029"])
-def test_name_of_a_database_cannot_end_a_line(separator: str) -> None:
-    """Check that Unicode's line separators in the name of a SQL database do not split a member's output.
-
-    PostgreSQL does not escape these characters in JSON.
-    """
-    assert split_output(f'server "a{separator}held b"\n') == {"server": f'"a{separator}held b"'}
+    assert find_foreign_slots("db/one", make_samples(PRIMARY, REPLICA)) == []
+    (line,) = find_foreign_slots("db/one", make_samples(replace(PRIMARY, settings={"slots": {"cdc": {}}}), REPLICA))
+    assert "hold back WAL: cdc." in str(line)

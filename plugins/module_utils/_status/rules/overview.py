@@ -6,50 +6,34 @@ docs/reference/metrics.md describes the keys. None stands for what is unknown. T
 
 from __future__ import annotations
 
-import re
 from collections.abc import Iterator, Mapping, Sequence
 from itertools import combinations, permutations
 from typing import Any
 
 from ..._kubeblocks.rules.members import MemberSample
 from ..._report import DAY, format_size, format_table, shorten
-from .status import DatabaseStatus, States, describe_member, describe_quorum, get_control_plane, is_leader
+from .findings import (
+    ContextState,
+    DatabaseStatus,
+    States,
+    describe_member,
+    describe_quorum,
+    get_control_plane,
+    is_leader,
+)
 
 Entry = dict[str, Any]
 _HEADER = ("CONTEXT", "OPERATOR", "MEMBER", "STATE", "SIZE", "FREE")
 _COLUMNS = 100
-# A message can quote what a member has said, so an option that accepts a risk is never extracted from it. The
-# playbooks that are extracted make their own checks.
-_COMMAND = re.compile(
-    r"\b[Rr]un ((?:site|failover|failback|repair|backup|switchover|preflight|replace_control_plane|restore --check)"
-    r"(?: -e kubeblocks_database=[a-z0-9/-]+)?)(?![\w/=-]| -)"
-)
 
 
-def make_advice(line: str) -> Entry:
-    """Return a message as ``text``, and as ``commands`` the playbooks that it says to run, with their options."""
-    return {"text": line, "commands": [*dict.fromkeys(_COMMAND.findall(line))]}
+def add_warnings(overview: Mapping[str, Any], findings: Sequence[Entry]) -> Entry:
+    """Return a copy of the overview with these findings, in the form of ``Finding.as_dict``, as further warnings.
 
-
-def add_warnings(overview: Mapping[str, Any], lines: Sequence[str]) -> Entry:
-    """Return a copy of the overview with these lines as further warnings.
-
-    If there is a line, the overall verdict ``well`` becomes ``warning``.
+    If there is a finding, the overall verdict ``well`` becomes ``warning``.
     """
-    verdict = "warning" if lines and overview["verdict"] == "well" else overview["verdict"]
-    return {**overview, "verdict": verdict, "warnings": [*overview["warnings"], *map(make_advice, lines)]}
-
-
-def join_lines(lines: Sequence[str], statuses: Sequence[DatabaseStatus]) -> list[str]:
-    """Merge the messages that differ only in their leading database name, and drop duplicates.
-
-    For example, ``a/b: text`` and ``c/d: text`` become ``a/b, c/d: text``.
-    """
-    names, found = {each.name for each in statuses}, dict[tuple[str, bool], list[str]]()
-    for line in dict.fromkeys(lines):
-        name, _colon, rest = line.partition(": ")
-        found.setdefault((rest, True) if name in names else (line, False), []).append(name)
-    return [f"{', '.join(each)}: {text}" if is_named else text for (text, is_named), each in found.items()]
+    verdict = "warning" if findings and overview["verdict"] == "well" else overview["verdict"]
+    return {**overview, "verdict": verdict, "warnings": [*overview["warnings"], *findings]}
 
 
 def list_clusters(states: States, statuses: Sequence[DatabaseStatus]) -> list[Entry]:
@@ -71,7 +55,7 @@ def list_clusters(states: States, statuses: Sequence[DatabaseStatus]) -> list[En
     ]
 
 
-def _describe_operator(context: str, state: Mapping[str, Any], control: Mapping[str, Any]) -> str:
+def _describe_operator(context: str, state: ContextState, control: ContextState) -> str:
     """Return whether the operator is ready, for the control plane, or whether it uses or has marked a data plane.
 
     The answer is ``unknown`` if the control plane does not respond.
@@ -85,7 +69,7 @@ def _describe_operator(context: str, state: Mapping[str, Any], control: Mapping[
     return "in use" if context in control["operator_contexts"] else "not in use"
 
 
-def _list_members(status: DatabaseStatus, context: str, state: Mapping[str, Any]) -> Iterator[Entry]:
+def _list_members(status: DatabaseStatus, context: str, state: ContextState) -> Iterator[Entry]:
     """Yield an entry of the overview for each member of a database in one context.
 
     Members without a Pod are included, and so are members that cannot be asked.
@@ -130,9 +114,8 @@ def _hears(sample: MemberSample, pod: str, other: MemberSample | None) -> bool |
     A guard reports which members it hears. Any other member can only read if it reaches its leader, so a read shows
     that it hears the leader. ``other`` is the sample of ``pod``, if there is one.
     """
-    details = sample.get("details", {})
-    if details.get("has_guard"):
-        return pod in details["heard"]
+    if "heard" in sample:
+        return pod in sample["heard"]
     return True if sample["linearizable"] and other and is_leader(other) else None
 
 
@@ -184,3 +167,11 @@ def _format_member(member: Entry) -> tuple[str, str, str, str]:
     """Return a member's cells in the status table: its name, its state, its size and its free space."""
     size, free = ("-" if member[key] is None else format_size(member[key]) for key in ("size", "free"))
     return member["name"], member["state"], size, free
+
+
+def format_backups(backups: Mapping[str, str]) -> list[str]:
+    """Return the lines about backups for the status table. Databases of which the same is said share a line."""
+    databases: dict[str, list[str]] = {}
+    for name, text in backups.items():
+        databases.setdefault(text, []).append(name)
+    return [f"{', '.join(names)}: {text}" for text, names in databases.items()]

@@ -12,13 +12,10 @@ from typing import Any
 import pytest
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.engine import Etcd
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._health.rules import overview
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._health.rules.status import (
-    DatabaseStatus,
-    choose_verdict,
-    find_expiring,
-    find_failures,
-    list_actions,
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._findings.finding import (
+    Finding,
+    Severity,
+    join_findings,
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.certificates import create_ca
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.lines import OLDER
@@ -30,6 +27,15 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblock
     find_expiry,
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.tls import CERTIFICATE, TRUSTED
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._status.rules import overview
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._status.rules.findings import (
+    DatabaseStatus,
+    choose_verdict,
+    find_expiring,
+    find_failures,
+    list_actions,
+    list_member_warnings,
+)
 
 CONTEXTS = ["k8s-1", "k8s-2", "k8s-3"]
 DATABASE = Database("etcd", "e", "etcd", CONTEXTS, 3)
@@ -39,15 +45,15 @@ SLOW = {**CRASH, "phase": "no output for 16 s", "is_unknown": True}
 # Changes of each member, marked contexts → the beginning of the first line, and whether it is an error.
 CASES: dict[str, tuple[list[Any], list[str], str, bool]] = {
     "healthy": ([{}, {}, {}], [], "etcd/e: 3 of 3 members vote: any one more cluster may fail", False),
-    "dead": ([{}, DEAD, {}], [], "k8s-2 does not respond. Run failover", False),
+    "dead": ([{}, DEAD, {}], [], "k8s-2: it does not respond. Run failover", False),
     "marked": ([{}, DEAD, {}], ["k8s-2"], "etcd/e: 2 of 3 members vote: if k8s-1 or k8s-3 fails too", False),
     "marked and running": ([{}, {}, {}], ["k8s-2"], "etcd/e: 2 of 3 members vote", False),
-    "lost disk": ([{}, CRASH, {}], [], "etcd/e: e-etcd-1: CrashLoopBackOff: run repair", False),
+    "lost disk": ([{}, CRASH, {}], [], "etcd/e: e-etcd-1: CrashLoopBackOff. Run repair", False),
     "full": ([{}, {**CRASH, "free": 0}, {}], [], "etcd/e: e-etcd-1: its volume is full", False),
     "alarm": ([{"alarm": "NOSPACE"}, {}, {}], [], "etcd/e: alarm NOSPACE is active", True),
     "no quorum": ([ALONE, CRASH, CRASH], [], "etcd/e: it cannot write", True),
     "no quorum, and two are dead": ([ALONE, DEAD, DEAD], [], "etcd/e: it cannot write", True),
-    "only API servers are down": ([{}, DEAD, DEAD], [], "k8s-2 does not respond", False),
+    "only API servers are down": ([{}, DEAD, DEAD], [], "k8s-2: it does not respond", False),
 }
 
 
@@ -80,7 +86,8 @@ def make(changes: Sequence[Any], marked: Sequence[str] = ()) -> tuple[DatabaseSt
 
 def summarize(statuses: list[DatabaseStatus], states: dict[str, Any]) -> list[str]:
     """Return the first lines of ``status``: the actions to take, and then the summary of the databases."""
-    return list_actions(statuses, states) + overview.summarize_databases(overview.list_databases(statuses, {}, {}, 0))
+    actions = [str(each) for each in list_actions(statuses, states)]
+    return actions + overview.summarize_databases(overview.list_databases(statuses, {}, {}, 0))
 
 
 def format_status(statuses: list[DatabaseStatus], states: dict[str, Any]) -> list[str]:
@@ -165,7 +172,7 @@ def test_member_that_has_started_alone_on_a_full_volume(number: int) -> None:
     assert status.predict({}).message.startswith("2 of 3 members vote")
     first = summarize([replace(status, samples=discount_strays(status.samples))], states)[0]
     assert first.endswith(
-        f"its volume is full: run repair -e kubeblocks_database={DATABASE.key} -e repair_new_volumes=e-etcd-{number}"
+        f"its volume is full. Run repair -e kubeblocks_database={DATABASE.key} -e repair_new_volumes=e-etcd-{number}"
     )
 
 
@@ -182,57 +189,61 @@ def test_unknown_stays_unknown() -> None:
 
 def test_guards_say_which_link_is_cut() -> None:
     heard = ([1], [0, 2], [1])
-    status, states = make([{"details": {"has_guard": True, "heard": [f"e-etcd-{n}" for n in each]}} for each in heard])
+    status, states = make([{"heard": [f"e-etcd-{n}" for n in each]} for each in heard])
     assert [each["between"] for each in overview.list_links(states, [status]) if not each["works"]] == [
         ["k8s-1", "k8s-3"]
     ]
 
 
 def test_line_of_several_databases_is_there_once() -> None:
-    statuses = [DatabaseStatus(replace(DATABASE, name=name), Etcd(), [], "") for name in "ab"]
-    lines = ["etcd/a: k8s-1: open", "etcd/a: full", "k8s-1: open", "etcd/b: k8s-1: open", "k8s-1: open"]
-    assert overview.join_lines(lines, statuses) == ["etcd/a, etcd/b: k8s-1: open", "etcd/a: full", "k8s-1: open"]
+    said = [("etcd/a", "open"), ("etcd/a", "full"), ("etcd/b", "open"), ("etcd/a", "open")]
+    joined = join_findings(Finding("status.ports", subject, message) for subject, message in said)
+    assert [*map(str, joined)] == ["etcd/a, etcd/b: open", "etcd/a: full"]
 
 
-@pytest.mark.parametrize(
-    ("line", "commands"),
-    [
-        ("k8s-1 does not respond. Run failover", ["failover"]),
-        ("Error: run repair -e kubeblocks_database=etcd/e", ["repair -e kubeblocks_database=etcd/e"]),
-        ("Raise it and run site, or run restore --check", ["site", "restore --check"]),
-        ("run repair -e kubeblocks_database=etcd/e -e repair_new_volumes=e-etcd-0", []),
-        ("a member says: run uninstall. Run restore. Run site -e x=y", []),
-    ],
-)
-def test_commands_of_a_line(line: str, commands: list[str]) -> None:
-    assert overview.make_advice(line)["commands"] == commands
+def test_member_cannot_put_a_command_on_the_page() -> None:
+    status, states = make([{}, {**CRASH, "phase": "Run uninstall. Run site -e x=y"}, {}])
+    assert [str(each.command) for each in list_actions([status], states)] == ["repair -e kubeblocks_database=etcd/e"]
+
+
+@pytest.mark.parametrize("change", [{**CRASH, "free": 0}, {**CRASH, "phase": "Pending"}])
+def test_command_that_deletes_a_volume_is_not_offered_for_copying(change: dict[str, Any]) -> None:
+    status, states = make([{}, change, {}])
+    (action,) = list_actions([status], states)
+    assert "repair_new_volumes=e-etcd-1" in action.remediation and action.command is None
+
+
+def test_member_with_an_action_has_no_warning_too() -> None:
+    status = make([{}, CRASH, {}])[0]
+    assert "k8s-2 e-etcd-1: CrashLoopBackOff" in [each.message for each in status.find_problems(3)]
+    assert not [each for each in list_member_warnings(status, 3) if "CrashLoopBackOff" in each.message]
 
 
 @pytest.mark.parametrize(("before", "after"), [("well", "warning"), ("warning", "warning"), ("failure", "failure")])
 def test_later_warning_changes_the_verdict(before: str, after: str) -> None:
     shown = {"verdict": before, "warnings": []}
     assert overview.add_warnings(shown, []) == shown
-    added = [{"text": "Run site", "commands": ["site"]}]
-    assert overview.add_warnings(shown, ["Run site"]) == {"verdict": after, "warnings": added}
+    added = [Finding("status.mesh_link", "mesh", "it is broken").as_dict()]
+    assert overview.add_warnings(shown, added) == {"verdict": after, "warnings": added}
 
 
 def test_repair_is_not_advised_where_it_is_refused() -> None:
     status, states = make([{}, CRASH, {}])
     (line,) = list_actions([replace(status, database=replace(DATABASE, line=OLDER))], states)
-    assert "CrashLoopBackOff. See 'Without repair'" in line
+    assert "CrashLoopBackOff. See 'Without repair'" in str(line)
 
 
 @pytest.mark.parametrize(("days", "late"), [(0, 0), (547, 0), (548, 1), (729, 1), (731, 1)])
 def test_status_fails_in_the_last_quarter_of_a_certificate(days: int, late: int) -> None:
     files = create_authority().make_files(["etcd"], has_clients=True)
     status = make([{}, {}, find_expiry(files[CERTIFICATE] + files[TRUSTED])])[0]
-    assert [*map(len, find_expiring([status], time.time() + days * 86400))] == [late, 0]
+    assert [each.severity for each in find_expiring([status], time.time() + days * 86400)] == late * [Severity.FAIL]
 
 
 @pytest.mark.parametrize(("name", "late"), [("kubeblocks.multicluster 1", 1), ("The company", 0)])
 def test_only_our_own_ca_counts_in_its_last_quarter(name: str, late: int) -> None:
     status = make([{}, {}, find_expiry(create_ca(name)["ca.crt"].decode())])[0]
-    assert [len(find_expiring([status], time.time() + days * 86400)[0]) for days in (2730, 2740)] == [0, late]
+    assert [len(find_expiring([status], time.time() + days * 86400)) for days in (2730, 2740)] == [0, late]
     assert any(find_expiring([status], time.time() + 3630 * 86400))
 
 
@@ -241,7 +252,7 @@ def test_former_etcd_that_works_in_marked_clusters_is_a_failure(has_quorum: bool
     former = {"cluster_id": "2", "linearizable": has_quorum}
     status, states = make([{}, former, former], CONTEXTS[1:])
     action = "etcd/e: another database of this name works in k8s-2, k8s-3, and may accept writes. Run failback"
-    assert list_actions([status], states) == ([action] if has_quorum else [])
+    assert [*map(str, list_actions([status], states))] == ([action] if has_quorum else [])
     assert find_failures([status], states) == (["two databases run as etcd/e"] if has_quorum else [])
 
 
@@ -250,13 +261,14 @@ def test_former_etcd_that_works_in_marked_clusters_is_a_failure(has_quorum: bool
 )
 def test_site_is_not_advised_first_while_it_refuses_to_run(third: Any, marked: list[str], position: int) -> None:
     status, states = make([{}, {}, third], marked)
-    late = "a certificate expires in 9 days. Run site, which renews it"
-    actions = list_actions([replace(status, advice=["it is slow"])], states, [late])
+    late = Finding("status.certificate", "etcd/e", "a certificate expires in 9 days")
+    slow = Finding("status.members", "etcd/e", "it is slow", severity=Severity.ACT)
+    actions = list_actions([replace(status, findings=[slow])], states, [late])
     assert len(actions) > 1 and actions[position] == late
 
 
 @pytest.mark.parametrize(("phase", "third", "count"), [("Failed", {}, 1), ("Running", {}, 0), ("Failed", None, 0)])
 def test_site_is_advised_if_only_kubeblocks_sees_a_failure(phase: str, third: Any, count: int) -> None:
     status, states = make([{}, {}, third])
-    actions = list_actions([replace(status, phase=phase)], states)
+    actions = [*map(str, list_actions([replace(status, phase=phase)], states))]
     assert actions.count("etcd/e: KubeBlocks shows it as Failed, although all its members work. Run site") == count

@@ -1,0 +1,256 @@
+# Private to this collection.
+"""Read all that ``status`` shows from the clusters: the operator, the members, and what lies around them."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Callable, Mapping, Sequence
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
+from dataclasses import dataclass, replace
+from functools import cache, partial
+from typing import Any, TypeVar
+
+from .._backup.record import describe_last_backups
+from .._contexts import Contexts
+from .._engines import ENGINES, ETCD, choose_database, get_engine, guess_databases, list_databases
+from .._etcd.members import read_space
+from .._kube.client import Client
+from .._kube.cluster_info import read_version
+from .._kube.errors import ApiError, get_reason, is_access_problem
+from .._kube.networks import is_host
+from .._kube.objects import decode_secret
+from .._kube.parallel import query_all, run_limited
+from .._kubeblocks.clusters import cluster_path, get_cluster_phase
+from .._kubeblocks.engine import Engine
+from .._kubeblocks.keepers import check_keeper
+from .._kubeblocks.links import check_links
+from .._kubeblocks.marks import read_mark_state
+from .._kubeblocks.members import query_member
+from .._kubeblocks.operator import list_operator_deployments
+from .._kubeblocks.refused import list_refused
+from .._kubeblocks.restores import describe_unfinished
+from .._kubeblocks.rules.home import describe_absence
+from .._kubeblocks.rules.links import Link
+from .._kubeblocks.rules.members import MemberSample, discount_strays, select_members
+from .._kubeblocks.tls import read_expiry
+from .._kubeblocks.tokens import get_token_lifetimes, read_seconds_since_renewal
+from .._postgresql.links import read_links
+from .rules.findings import ContextState, DatabaseStatus, States, get_control_plane
+
+_ELECTION_SECONDS = 3.0
+_EXEC_SECONDS = 4.0
+_AT_ONCE = 6  # so many databases are queried in parallel
+Item = TypeVar("Item")
+Result = TypeVar("Result")
+Samples = Mapping[Engine, Sequence[MemberSample]]  # those of one database in one data plane, by the engine of the Pods
+
+
+@dataclass(frozen=True)
+class Observation:
+    """Hold the state of each context and the status of each database, as they were read at one time."""
+
+    states: States
+    statuses: Sequence[DatabaseStatus]
+    clusters: Mapping[str, Mapping[str, Any]]  # the Clusters of these databases that exist, by namespace/name
+    undeclared: Sequence[str] = ()  # the databases of the control plane that are not in the inventory
+
+
+class Connections(Contexts):
+    """Give access to the contexts with cached clients, so that all databases share the connections to a cluster."""
+
+    def __init__(self, params: Mapping[str, Any]) -> None:
+        super().__init__(params)
+        self._connect = cache(super().client)
+
+    def client(self, key: str, timeout: float | None = None) -> Client:
+        """Return the client for this context and timeout, which is created at the first call and then reused."""
+        return self._connect(key, timeout)
+
+
+def observe(contexts: Connections, params: Mapping[str, Any]) -> Observation:
+    """Query all clusters in parallel for the databases that the options name, and for those that belong to them.
+
+    Everything is read a second time if a database cannot write, or if further databases turn up, such as the
+    coordinator of a PostgreSQL. A cluster that does not respond raises no error, and has an ``error`` in its state.
+    """
+    keys = list(dict.fromkeys([f"{params['namespace']}/{params['name']}", *params["others"]]))
+    found = _observe_once(contexts, params, keys, _EXEC_SECONDS)
+    undeclared = sorted({*get_control_plane(found.states).get("databases", ())} - {*keys})
+    further = sorted({*undeclared, *(each.coordinator for each in found.statuses)} - {"", *keys})
+    if further or any(each.samples and not each.can_write for each in found.statuses):
+        if not further:
+            time.sleep(_ELECTION_SECONDS)  # a short election must not cause an alarm
+        patience = 0.8 * params["request_timeout"] if any(each.is_unknown for each in found.statuses) else 0
+        found = _observe_once(contexts, params, [*keys, *further], max(_EXEC_SECONDS, patience))
+    links: Mapping[str, Sequence[Link]] = {}
+    if any(each.coordinator for each in found.statuses):
+        with suppress(ApiError):  # the credential may not read them
+            links = read_links(contexts.client(contexts.control), params["operator_namespace"])
+    statuses = _map_parallel(partial(_inspect, contexts, found, links), found.statuses)
+    return replace(found, statuses=statuses, undeclared=undeclared)
+
+
+def _map_parallel(function: Callable[[Item], Result], items: Sequence[Item]) -> list[Result]:
+    """Call a function for each item, in at most six threads, and return the results in the order of the items."""
+    if len(items) == 1:
+        return [function(items[0])]
+    with ThreadPoolExecutor(_AT_ONCE) as pool:
+        return list(pool.map(function, items))
+
+
+def _observe_once(contexts: Contexts, params: Mapping[str, Any], keys: Sequence[str], seconds: float) -> Observation:
+    """Query all clusters once for the databases ``keys``. A member must answer within ``seconds``."""
+
+    def query(context: str) -> tuple[ContextState, Mapping[str, Any]]:
+        """Return the state of one context, and for each database its Cluster or the samples of its members."""
+        client = contexts.client(context)
+        read_version(client)  # so that a dead cluster costs one timeout, and not one for each database
+        state: ContextState = {"error": ""}
+        if contexts[context]["plane"] == "control":
+            found = _map_parallel(lambda key: client.get(cluster_path(*key.split("/"))), keys)
+            return state | _read_operator(client, params), dict(zip(keys, found, strict=True))
+        members = _map_parallel(lambda key: _read_members(client, _select(params, key), seconds), keys)
+        return state, dict(zip(keys, members, strict=True))
+
+    answers, problems = query_all(contexts, query, params["request_timeout"] * (3 + 3 * len(keys)))
+    states: dict[str, ContextState] = {}
+    for context, entry in contexts.items():
+        if context in answers:
+            states[context] = answers[context][0]
+        else:
+            states[context] = {
+                "error": get_reason(problems[context]),
+                "is_denied": is_access_problem(problems[context]),
+            }
+        states[context]["plane"] = entry["plane"]
+    control = get_control_plane(states)
+    clusters = {key: body for key, body in answers[contexts.control][1].items() if body} if control else {}
+    unreachable = [context for context in contexts.data if states[context]["error"]]
+    statuses = []
+    for key in keys:
+        found = [answers[context][1][key] for context in contexts.data if context in answers]
+        status = _make_status(_select(params, key), clusters.get(key), found)
+        phase = get_cluster_phase(clusters.get(key)) if control else ""
+        statuses.append(
+            replace(status, phase=phase, marked=control.get("marked_contexts", []), unreachable=unreachable)
+        )
+    return Observation(states, statuses, clusters)
+
+
+def _select(params: Mapping[str, Any], key: str) -> dict[str, Any]:
+    """Return the options ``namespace``, ``name`` and ``component`` for the database ``key``.
+
+    The task's ``component`` only applies to the database that the task itself names.
+    """
+    namespace, _slash, name = key.partition("/")
+    is_first = (namespace, name) == (params["namespace"], params["name"])
+    return {"namespace": namespace, "name": name, "component": params["component"] if is_first else ""}
+
+
+def _make_status(
+    names: Mapping[str, Any], cluster: Mapping[str, Any] | None, found: Sequence[Samples]
+) -> DatabaseStatus:
+    """Return the status of one database from its Cluster and from the samples of its Pods in each data plane.
+
+    The engine is that of the Cluster, or without a Cluster the engine with the most Pods.
+    """
+    most = max(ENGINES, key=lambda engine: sum(len(each[engine]) for each in found))
+    database = choose_database(cluster, names) if cluster else guess_databases(names)[most]
+    engine = get_engine(database.definition)
+    samples = discount_strays([sample for each in found for sample in each[engine]])
+    members, others = select_members(database, samples)
+    coordinator = engine.get_coordinator(cluster) if cluster else ""
+    return DatabaseStatus(database, engine, members, "", coordinator=coordinator, findings=others)
+
+
+def _read_members(client: Client, names: Mapping[str, Any], seconds: float) -> Samples:
+    """Query the Pods of one database in a data plane, and return their samples by the engine that their labels fit.
+
+    A member must answer within ``seconds``. The sample of a member of etcd with an error also gets the space on its
+    volume.
+    """
+    namespace = names["namespace"]
+    pods = client.list(f"/api/v1/namespaces/{namespace}/pods", labels=f"app.kubernetes.io/instance={names['name']}")
+    pods = [pod for pod in pods if is_host(pod["metadata"]["name"])]  # names become parts of commands
+
+    def read(engine: Engine, pod: Mapping[str, Any]) -> MemberSample:
+        sample = query_member(client, pod, engine.name, engine.inspect_member, seconds)
+        if sample["error"] and engine is ETCD:
+            with suppress(ApiError, TimeoutError):
+                return {**sample, **run_limited(partial(read_space, client, namespace, sample["pod"]), _EXEC_SECONDS)}
+        return sample
+
+    return {
+        engine: [read(engine, pod) for pod in pods if guess.labels.items() <= pod["metadata"]["labels"].items()]
+        for engine, guess in guess_databases(names).items()
+    }
+
+
+def _inspect(
+    contexts: Contexts, found: Observation, links: Mapping[str, Sequence[Link]], status: DatabaseStatus
+) -> DatabaseStatus:
+    """Return the status of a database with the findings about its links, its objects, and all that its engine checks.
+
+    The engine only checks a database that can write. One that cannot gets the expiry times of its certificates from
+    the control plane instead. What the credential may not read is skipped.
+    """
+    engine = get_engine(status.database.definition)
+    responding = {name: contexts.client(name) for name in contexts.data if name not in status.unreachable}
+    available = {name: client for name, client in responding.items() if name not in status.marked}
+    findings = [*status.findings, *check_links(available, status.name, links.get(status.name, []))]
+    if cluster := found.clusters.get(status.name):
+        findings += describe_absence(cluster, engine.get_home(cluster), status.leader)
+        findings += engine.find_unfinished_change(status.name, cluster, status.samples)
+        for name, client in responding.items():
+            with suppress(ApiError):
+                findings += check_keeper(client, status.database, is_marked=name in status.marked)
+        with suppress(ApiError):
+            findings += list_refused(contexts.client(contexts.control), available, cluster, status.database)
+    if status.can_write:
+        findings += engine.inspect(available, status.database, status.counted)
+    elif status.samples and cluster:
+        with suppress(ApiError):
+            # Members whose certificates have expired may not start, and so cannot say that.
+            status = replace(status, expiry=read_expiry(contexts.client(contexts.control), status.database))
+    return replace(status, findings=findings)
+
+
+def _read_operator(client: Client, params: Mapping[str, Any]) -> ContextState:
+    """Return what the control plane knows about the operator, the marks, the tokens, backups and restores."""
+    namespace = params["operator_namespace"]
+    deployments = list_operator_deployments(client, namespace, params["operator_release"])
+    marks = read_mark_state(client, namespace, deployments)
+    return {
+        "marked_contexts": marks["marked"],
+        "marks": marks["marks"],
+        "disabled_contexts": marks["disabled_contexts"],
+        "operator_contexts": marks["operator_contexts"],
+        **_read_tokens(client, params),
+        "operator_ready": bool(deployments) and all(body["status"].get("readyReplicas") for body in deployments),
+        "databases": _list_keys(client) if params["everything"] else [],
+        "backups": describe_last_backups(client, namespace),
+        "unfinished_restores": describe_unfinished(client, namespace),
+    }
+
+
+def _list_keys(client: Client) -> list[str]:
+    """Return ``namespace/name`` of each supported database whose component has the name of its engine."""
+    return [each.key for each in list_databases(client).supported if each.component == get_engine(each.definition).name]
+
+
+def _read_tokens(client: Client, params: Mapping[str, Any]) -> ContextState:
+    """Return the lifetimes of the operator's ``tokens`` by context, and the ``seconds_since_renewal``.
+
+    The result is empty if the credential may not read them.
+    """
+    try:
+        secret = client.get(f"/api/v1/namespaces/{params['operator_namespace']}/secrets/{params['secret']}")
+        return {
+            "tokens": get_token_lifetimes(decode_secret(secret)),
+            "seconds_since_renewal": read_seconds_since_renewal(client, params["operator_namespace"]),
+        }
+    except ApiError as problem:
+        if problem.status != 403:
+            raise
+        return {}
