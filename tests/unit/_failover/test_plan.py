@@ -22,8 +22,10 @@ PARAMS = {"window": 60.0, "samples": 5, "simulate": False, "state": "marked", "n
 
 def test_lease_of_a_killed_run_can_be_accepted() -> None:
     require_valid_options(Module({**PARAMS, "accept": ["lease.held=host/boot/1/2/3", "failover.multiple"]}))
-    with pytest.raises(ModuleError, match=r"cannot accept force: it is not a risk\. Risks are .*lease\.held"):
-        require_valid_options(Module({**PARAMS, "accept": ["force"]}))
+    with pytest.raises(
+        ModuleError, match=r"cannot accept failover.not_dead: it is not a risk\. Risks are .*lease\.held"
+    ):
+        require_valid_options(Module({**PARAMS, "accept": ["failover.not_dead"]}))
 
 
 @pytest.mark.parametrize(("uid", "expected"), [("old", ("old", "new CA")), ("new", ("new", "new CA"))])

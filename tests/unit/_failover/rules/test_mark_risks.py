@@ -37,6 +37,6 @@ def test_text_instead_of_a_list() -> None:
 
 def test_unknown_risks() -> None:
     assert find_unknown_risks(RISKS) == []
-    accepted = ["force", "failover.multiple", "multiple", "", NOT_DEAD]
-    assert find_unknown_risks(accepted) == ["force", "multiple", "", NOT_DEAD]
+    accepted = ["failover.force", "failover.multiple", "clock.skew", "failback.orphans", NOT_DEAD]
+    assert find_unknown_risks(accepted) == ["failover.force", "failback.orphans", NOT_DEAD]
     assert len(RISKS) == len(set(RISKS)) == 8

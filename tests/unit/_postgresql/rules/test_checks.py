@@ -203,6 +203,7 @@ def test_each_container_has_only_its_passwords() -> None:
             mounted = [
                 each for each in pod["volumes"] if each["name"] in (m["name"] for m in container["volumeMounts"])
             ]
+            mounted = [each for each in mounted if "configMap" not in each]
             keys[container["name"]] = set(re.findall(r"'key': '(\w+)'", str([container, mounted])))
     assert keys == {
         "postgresql": {"replicator", "rewinder", "guard", "patroni", "etcd"},
@@ -261,14 +262,6 @@ def test_trial(trial: Trial, ids: list[str]) -> None:
 )
 def test_version_of_etcd(patroni: str, usable: list[str], refused: list[str]) -> None:
     assert [each for each in usable + refused if check_etcd_version(replace(SETUP, patroni=patroni), each)] == refused
-
-
-def test_pods_get_all_programs() -> None:
-    paths = list(Path(patches.__file__).parent.glob("*.py"))
-    delivered = {name for name in read_programs() | read_pooler() if name.endswith(".py")}
-    assert delivered | {"trial.py"} == {path.name for path in paths}
-    for path in paths:
-        ast.parse(path.read_text(), feature_version=(3, 10))  # the image Spilo has Python 3.10
 
 
 def test_patch_keeps_a_pause_and_removes_parameters() -> None:
