@@ -1,4 +1,4 @@
-"""Format the reference page with all variables, from the argument specs of the roles."""
+"""Format the reference page with all variables, from their specs."""
 
 from __future__ import annotations
 
@@ -10,14 +10,16 @@ from typing import Any
 import yaml
 
 from publish.files import ROOT
+from publish.roles import describe_variables
 
 _FIRST_ROLES = ("postgresql", "common", "etcd")
 _INTRODUCTION = """# Variables
 
-<!-- Made by make generate from roles/*/meta/argument_specs.yml. Change those. -->
+<!-- Made by make generate from plugins/module_utils/_spec. Change that. -->
 
 Put them into `inventory/group_vars/all`. Those of a role begin with its name. [Some are shared](#common).
-`ansible-doc -t role kubeblocks.multicluster.postgresql` shows the same for one role.
+`ansible-doc -t role kubeblocks.multicluster.postgresql` shows the same for one role. On the command line, write a list
+of names with commas: `-e failover_names=k8s-2,k8s-3`.
 
 Each playbook first looks for misspelled names, and prints the nearest known one. An unknown name with one of these
 prefixes stops any playbook if it comes from `-e`. Other roles use such prefixes too, so in an inventory it only causes
@@ -58,7 +60,7 @@ def format_role(role: str) -> str:
     """Return the Markdown section of one role, with its short description and the table of its variables."""
     spec = read_spec(role)
     lines = [f"## {role}", "", f"{spec['short_description']}.", "", "| variable | default | meaning |", "|---|---|---|"]
-    lines += [format_row(name, option) for name, option in spec["options"].items()]
+    lines += [format_row(name, option) for name, option in describe_variables(role).items()]
     return "\n".join(lines) + "\n"
 
 

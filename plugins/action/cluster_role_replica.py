@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
-from ansible_collections.kubeblocks.multicluster.plugins.modules.cluster_role_replica import ARGUMENT_SPEC, run
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.installation import RoleReplicaSpec
+from ansible_collections.kubeblocks.multicluster.plugins.modules.cluster_role_replica import run
 from ansible_collections.kubeblocks.multicluster.plugins.plugin_utils._action import InProcess
 
 
 class ActionModule(InProcess):
     """Run the module ``cluster_role_replica``, inside ansible-playbook if the task allows that."""
 
-    ARGUMENT_SPEC = ARGUMENT_SPEC
+    SPEC = RoleReplicaSpec
     RUN = run

@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
-from ansible_collections.kubeblocks.multicluster.plugins.modules.lost_control_plane import ARGUMENT_SPEC, run
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.failover import LostControlPlaneSpec
+from ansible_collections.kubeblocks.multicluster.plugins.modules.lost_control_plane import run
 from ansible_collections.kubeblocks.multicluster.plugins.plugin_utils._action import InProcess
 
 
 class ActionModule(InProcess):
     """Run the module ``lost_control_plane``, inside ansible-playbook if the task allows that."""
 
-    ARGUMENT_SPEC = ARGUMENT_SPEC
+    SPEC = LostControlPlaneSpec
     RUN = run

@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
-from ansible_collections.kubeblocks.multicluster.plugins.modules.mesh_peers import ARGUMENT_SPEC, run
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.network import MeshPeersSpec
+from ansible_collections.kubeblocks.multicluster.plugins.modules.mesh_peers import run
 from ansible_collections.kubeblocks.multicluster.plugins.plugin_utils._action import InProcess
 
 
 class ActionModule(InProcess):
     """Run the module ``mesh_peers``, inside ansible-playbook if the task allows that."""
 
-    ARGUMENT_SPEC = ARGUMENT_SPEC
+    SPEC = MeshPeersSpec
     RUN = run

@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
-from ansible_collections.kubeblocks.multicluster.plugins.modules.operator_contexts import ARGUMENT_SPEC, run
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.installation import OperatorContextsSpec
+from ansible_collections.kubeblocks.multicluster.plugins.modules.operator_contexts import run
 from ansible_collections.kubeblocks.multicluster.plugins.plugin_utils._action import InProcess
 
 
 class ActionModule(InProcess):
     """Run the module ``operator_contexts``, inside ansible-playbook if the task allows that."""
 
-    ARGUMENT_SPEC = ARGUMENT_SPEC
+    SPEC = OperatorContextsSpec
     RUN = run

@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
-from ansible_collections.kubeblocks.multicluster.plugins.modules.storage_class_copies import ARGUMENT_SPEC, run
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.installation import StorageClassesSpec
+from ansible_collections.kubeblocks.multicluster.plugins.modules.storage_class_copies import run
 from ansible_collections.kubeblocks.multicluster.plugins.plugin_utils._action import InProcess
 
 
 class ActionModule(InProcess):
     """Run the module ``storage_class_copies``, inside ansible-playbook if the task allows that."""
 
-    ARGUMENT_SPEC = ARGUMENT_SPEC
+    SPEC = StorageClassesSpec
     RUN = run

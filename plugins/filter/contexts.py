@@ -5,27 +5,14 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from typing import Any
 
+from ansible.module_utils.common.validation import check_type_list
 from ansible.module_utils.parsing.convert_bool import boolean
 
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.option import list_options
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.shared import MeshOfContext
+
 # The host variables cluster_mesh_*, without that prefix, that the modules need to know of all clusters.
-MESH_OPTIONS = (
-    "id",
-    "name",
-    "pod_cidrs",
-    "mask_size",
-    "version",
-    "max_clusters",
-    "routing_mode",
-    "tunnel_protocol",
-    "tunnel_port",
-    "native_cidr",
-    "kube_proxy_replacement",
-    "api_server",
-    "service_type",
-    "node_port",
-    "endpoints",
-    "manage",
-)
+MESH_OPTIONS = tuple(list_options(MeshOfContext))
 _OF_CLIENTS = {
     "exposure": "endpoints_client_exposure",
     "clouds": "kubeblocks_clouds",
@@ -80,8 +67,7 @@ def _get_load_balancer_options(variables: Mapping[str, Any]) -> dict[str, Any]:
     Variables that are not set are left out, because the modules have the defaults.
     """
     clients = {option: variables[name] for option, name in _OF_CLIENTS.items() if variables.get(name)}
-    pools = variables.get("load_balancer_addresses")
-    ranges = [pools] if isinstance(pools, str) else list(pools or [])
+    ranges = check_type_list(variables.get("load_balancer_addresses") or [])
     return ({"pools": ranges} if ranges else {}) | ({"clients": clients} if clients else {})
 
 

@@ -8,29 +8,28 @@ from typing import Any
 
 from ansible.errors import AnsibleFilterError
 
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.etcd import EtcdSpec
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.option import Spec, list_options
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.postgresql import PostgresqlSpec
+
 Entry = dict[str, Any]
-# The variables of each role that an entry can have, without their prefix.
-_OF_ALL = {"name", "namespace", "placement", "version", "storage", "storage_class", "resources", "termination_policy"}
-_OF_ALL |= {"tls_names"}
+
+
+def _list_keys(spec: type[Spec]) -> set[str]:
+    """Return the keys with which an entry can override the variables of a spec class and of its nested records."""
+    keys = set()
+    for declared in list_options(spec).values():
+        if declared.is_per_database:
+            keys.add(declared.entry_key)
+        elif declared.record:
+            keys |= _list_keys(declared.record)
+    return keys
+
+
+# The keys that an entry of each engine can have.
 KEYS = {
-    "etcd": _OF_ALL
-    | {"replicas", "definition", "peer_scope", "peer_annotations"}
-    | {"heartbeat_interval", "election_timeout", "quota", "retention", "tls"},
-    "postgresql": _OF_ALL
-    | {
-        "etcd",
-        "primary",
-        "parameters",
-        "failover_seconds",
-        "drain_seconds",
-        "client_exposure",
-        "image",
-        "proxy_image",
-        "proxy_resources",
-        "pool_size",
-    }
-    | {"backup_s3", "backup_key_file", "backup_keep_days", "backup_hour", "backup_image"}
-    | {"users", "databases", "slots"},
+    "etcd": {"name", "namespace", *_list_keys(EtcdSpec)},
+    "postgresql": {"name", "namespace", "etcd", *_list_keys(PostgresqlSpec)},
 }
 
 

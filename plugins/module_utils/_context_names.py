@@ -9,15 +9,14 @@ from __future__ import annotations
 import hashlib
 import re
 from collections.abc import Mapping, Sequence
-from typing import Any
+
+from ._spec.shared import ContextSpec
 
 RECORD_CONFIG_MAP = "kubeblocks-multicluster-contexts"
 # The names are values of labels, keys of a Secret, and names of files.
 _MAX_LENGTH = 63
 _VALID = re.compile(r"[A-Za-z0-9]([-._A-Za-z0-9]*[A-Za-z0-9])?")
 _HASH_LENGTH = 8
-
-Context = Mapping[str, Any]
 
 
 def is_valid_name(name: str) -> bool:
@@ -37,16 +36,16 @@ def make_valid_name(name: str) -> str:
     return f"{words.strip('-')}-{digest}".lstrip("-")
 
 
-def is_record_needed(contexts: Sequence[Context]) -> bool:
+def is_record_needed(contexts: Sequence[ContextSpec]) -> bool:
     """Check whether the record of contexts must be read to choose the names of these contexts in KubeBlocks.
 
     If not, all names are those in the kubeconfigs, and a request is saved. If a name that the user had requested was
     removed from the inventory, the UID of the cluster reveals that.
     """
-    return any(_get_new_name(context) != context["context"] for context in contexts)
+    return any(_get_new_name(context) != context.context for context in contexts)
 
 
-def choose_names(contexts: Sequence[Context], recorded: Mapping[str, str]) -> dict[str, str]:
+def choose_names(contexts: Sequence[ContextSpec], recorded: Mapping[str, str]) -> dict[str, str]:
     """Map each inventory host to the name of its context in KubeBlocks.
 
     A recorded name never changes, because KubeBlocks would lose the members in that cluster. A new context gets the
@@ -56,11 +55,11 @@ def choose_names(contexts: Sequence[Context], recorded: Mapping[str, str]) -> di
     ``operator_name`` (the requested name). ``recorded`` maps each recorded name to its host, or to "" if it is the name
     in the kubeconfig.
     """
-    claims = {context["name"]: _find_recorded_name(context, recorded) for context in contexts}
-    requests = {context["name"]: context.get("operator_name") or "" for context in contexts}
+    claims = {context.name: _find_recorded_name(context, recorded) for context in contexts}
+    requests = {context.name: context.operator_name or "" for context in contexts}
     names = {}
     for context in contexts:
-        host, name = context["name"], claims[context["name"]]
+        host, name = context.name, claims[context.name]
         # Two kubeconfigs may use one name for different clusters. Then a request decides which of them was recorded.
         is_taken = any(
             claims[other] == name and (requests[other] == name or requests[host]) for other in claims if other != host
@@ -71,28 +70,28 @@ def choose_names(contexts: Sequence[Context], recorded: Mapping[str, str]) -> di
     return names
 
 
-def make_aliases(contexts: Sequence[Context]) -> dict[str, str]:
+def make_aliases(contexts: Sequence[ContextSpec]) -> dict[str, str]:
     """Map each name by which people may call a context to the name of that context in KubeBlocks.
 
     People may use the name in KubeBlocks, the inventory host, and the name in the kubeconfig. A name in KubeBlocks
     always means its own context, and other names are left out if they are ambiguous. Each of ``contexts`` must have the
     chosen name as ``context``, and ``kubeconfig_context``.
     """
-    names = {context["context"]: {context["context"]} for context in contexts}
+    names = {context.context: {context.context} for context in contexts}
     others: dict[str, set[str]] = {}
     for context in contexts:
-        for alias in (context["name"], context["kubeconfig_context"]):
-            others.setdefault(alias, set()).add(context["context"])
+        for alias in (context.name, context.kubeconfig_context):
+            others.setdefault(alias, set()).add(context.context)
     return {alias: next(iter(targets)) for alias, targets in (others | names).items() if len(targets) == 1}
 
 
-def _get_new_name(context: Context) -> str:
+def _get_new_name(context: ContextSpec) -> str:
     """Return the name in KubeBlocks for a context that is not recorded: the requested name, or else its host."""
-    return make_valid_name(context.get("operator_name") or context["name"])
+    return make_valid_name(context.operator_name or context.name)
 
 
-def _find_recorded_name(context: Context, recorded: Mapping[str, str]) -> str:
+def _find_recorded_name(context: ContextSpec, recorded: Mapping[str, str]) -> str:
     """Return the name under which a context was recorded, or "" if the context is new."""
     by_host = {host: name for name, host in recorded.items() if host}
     by_kubeconfig = {name: name for name, host in recorded.items() if not host}
-    return by_host.get(context["name"]) or by_kubeconfig.get(context["context"], "")
+    return by_host.get(context.name) or by_kubeconfig.get(context.context, "")

@@ -6,71 +6,22 @@ from __future__ import annotations
 import json
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
-from typing import Any
+from dataclasses import replace
+from typing import Any, TypeVar
 
 from ._context_names import RECORD_CONFIG_MAP, choose_names, is_record_needed, make_aliases
 from ._kube.client import Client
 from ._kube.errors import ApiError, ModuleError, get_reason
-from ._kube.exposure import CLIENT_EXPOSURES, CLOUDS, INTERNAL, NONE, SCOPES
 from ._kube.kubeconfig import get_default_kubeconfig, get_server_and_ca, make_client_config
 from ._kube.parallel import query_all
+from ._spec.option import SpecT, list_options
+from ._spec.shared import ContextSpec, OneContextSpec, SharedSpec
 
-CONTEXTS_OPTION: dict[str, Any] = {
-    "type": "list",
-    "elements": "dict",
-    "required": True,
-    "options": {
-        "name": {"type": "str", "required": True},
-        "context": {"type": "str", "required": True},
-        "operator_name": {"type": "str"},
-        "kubeconfig": {"type": "path"},
-        "plane": {"type": "str", "required": True, "choices": ["control", "data"]},
-        "server": {"type": "str"},
-        "expected_uid": {"type": "str"},
-        "failure_domain": {"type": "str"},
-        "storage_classes": {"type": "dict", "default": {}},
-        "pools": {"type": "list", "elements": "str", "default": []},
-        "clients": {
-            "type": "dict",
-            "default": {},
-            "options": {
-                "exposure": {"type": "str", "default": NONE, "choices": list(CLIENT_EXPOSURES)},
-                "clouds": {"type": "list", "elements": "str", "default": [], "choices": list(CLOUDS)},
-                "scope": {"type": "str", "default": INTERNAL, "choices": list(SCOPES)},
-                "annotations": {"type": "dict", "default": {}},
-            },
-        },
-        "may_be_control_plane": {"type": "bool", "default": False},
-        "mesh": {
-            "type": "dict",
-            "options": {
-                "id": {"type": "int", "required": True},
-                "name": {"type": "str"},
-                "pod_cidrs": {"type": "list", "elements": "str"},
-                "mask_size": {"type": "int"},
-                "version": {"type": "str"},
-                "max_clusters": {"type": "int"},
-                "routing_mode": {"type": "str", "choices": ["tunnel", "native"]},
-                "tunnel_protocol": {"type": "str", "choices": ["vxlan", "geneve"]},
-                "tunnel_port": {"type": "int"},
-                "native_cidr": {"type": "str"},
-                "kube_proxy_replacement": {"type": "bool"},
-                "api_server": {"type": "str"},
-                "service_type": {"type": "str", "choices": ["NodePort", "LoadBalancer"]},
-                "node_port": {"type": "int"},
-                "endpoints": {"type": "list", "elements": "str"},
-                "manage": {"type": "bool"},
-            },
-        },
-    },
-}
-
-
-_TYPED_NAMES = ("avoid", "marked", "names", "placement", "primary", "vantage")  # options in which people name contexts
+SharedT = TypeVar("SharedT", bound=SharedSpec)
 _CONTROL_TIMEOUT = 15.0  # seconds for one request, if nothing can be done without its answer
 
 
-def use_operator_names(params: Mapping[str, Any], warn: Callable[[str], None]) -> dict[str, Any]:
+def use_operator_names(spec: SharedT, warn: Callable[[str], None]) -> SharedT:
     """Return a module's options with each context under the name that it has in KubeBlocks.
 
     In the result, ``context`` is that name, and ``kubeconfig_context`` is the name in the kubeconfig, which only
@@ -80,48 +31,48 @@ def use_operator_names(params: Mapping[str, Any], warn: Callable[[str], None]) -
     a ModuleError, and for any other module ``warn`` is called. ModuleError is also raised if the module's own context
     fits no host.
     """
-    entries = params.get("contexts")
-    if not entries:
-        return dict(params)
-    names = choose_names(entries, _find_recorded_names(params, warn) if is_record_needed(entries) else {})
-    contexts = [{**entry, "context": names[entry["name"]], "kubeconfig_context": entry["context"]} for entry in entries]
-    own = _find_own_entry(params, contexts)
-    own_names = {key: own[key] for key in ("context", "kubeconfig_context")} if own else {}
-    return {**_replace_aliases(params, make_aliases(contexts)), **own_names, "contexts": contexts}
+    if not spec.contexts:
+        return spec
+    recorded = _find_recorded_names(spec, warn) if is_record_needed(spec.contexts) else {}
+    names = choose_names(spec.contexts, recorded)
+    contexts = [replace(each, context=names[each.name], kubeconfig_context=each.context) for each in spec.contexts]
+    changes: dict[str, Any] = {"contexts": contexts}
+    if isinstance(spec, OneContextSpec) and (own := _find_own_entry(spec, contexts)):
+        changes |= {"context": own.context, "kubeconfig_context": own.kubeconfig_context}
+    return replace(_replace_aliases(spec, make_aliases(contexts)), **changes)
 
 
-def _replace_aliases(options: Mapping[str, Any], aliases: Mapping[str, str]) -> dict[str, Any]:
+def _replace_aliases(spec: SpecT, aliases: Mapping[str, str]) -> SpecT:
     """Return the options with the contexts that people have named replaced by their names in KubeBlocks.
 
-    The nested options ``preflight`` and ``databases`` are translated too.
+    Nested records are translated too, such as the databases of preflight.
     """
-    replaced = dict(options)
-    for option in options.keys() & _TYPED_NAMES:
-        value = options[option]
-        replaced[option] = (
-            [aliases.get(name, name) for name in value] if isinstance(value, list) else aliases.get(value, value)
-        )
-    if options.get("preflight"):
-        replaced["preflight"] = _replace_aliases(options["preflight"], aliases)
-    if options.get("databases"):
-        entries = options["databases"]
-        replaced["databases"] = [
-            _replace_aliases(each, aliases) if isinstance(each, Mapping) else each for each in entries
-        ]
-    return replaced
+    changes = {}
+    for name, declared in list_options(type(spec)).items():
+        value = getattr(spec, name)
+        if value is None or not (declared.names_contexts or declared.record):
+            continue
+        entries = value if isinstance(value, list) else [value]
+        if declared.record:
+            translated = [_replace_aliases(entry, aliases) for entry in entries]
+        else:
+            translated = [aliases.get(entry, entry) for entry in entries]
+        changes[name] = translated if isinstance(value, list) else translated[0]
+    return replace(spec, **changes)
 
 
-def _find_own_entry(params: Mapping[str, Any], contexts: Sequence[Mapping[str, Any]]) -> Mapping[str, Any] | None:
+def _find_own_entry(spec: OneContextSpec, contexts: Sequence[ContextSpec]) -> ContextSpec | None:
     """Return the entry of the context that the module works on, or None if there is none.
 
     If several kubeconfigs have a context of that name, the path of the kubeconfig decides. If the module has got a copy
     of a kubeconfig, the address of the API server decides. Raises ModuleError if neither fits.
     """
-    context, kubeconfig = params.get("context"), params.get("kubeconfig") or get_default_kubeconfig()
-    entries = [entry for entry in contexts if entry["kubeconfig_context"] == context]
-    if context is None or len(entries) < 2:
+    context = spec.context
+    kubeconfig = spec.kubeconfig or get_default_kubeconfig()
+    entries = [entry for entry in contexts if entry.kubeconfig_context == context]
+    if len(entries) < 2:
         return next(iter(entries), None)
-    paths = [entry.get("kubeconfig") or get_default_kubeconfig() for entry in entries]
+    paths = [entry.kubeconfig or get_default_kubeconfig() for entry in entries]
     server = get_server_and_ca(kubeconfig, context)[0]
     same_path = [entry for entry, path in zip(entries, paths, strict=True) if path == kubeconfig]
     same_server = [
@@ -131,7 +82,7 @@ def _find_own_entry(params: Mapping[str, Any], contexts: Sequence[Mapping[str, A
     ]
     exact = same_path or same_server
     if not exact:
-        hosts = ", ".join(entry["name"] for entry in entries)
+        hosts = ", ".join(entry.name for entry in entries)
         raise ModuleError(
             f"{context}: cannot find the host of this context: {hosts} have contexts of this name, but none is that of "
             f"{kubeconfig}. Use the kubeconfig of one of them."
@@ -139,29 +90,29 @@ def _find_own_entry(params: Mapping[str, Any], contexts: Sequence[Mapping[str, A
     return exact[0]
 
 
-def _find_recorded_names(params: Mapping[str, Any], warn: Callable[[str], None]) -> dict[str, str]:
+def _find_recorded_names(spec: SharedSpec, warn: Callable[[str], None]) -> dict[str, str]:
     """Read the recorded names of the contexts from the control plane, and raise or warn if that fails.
 
     A module that works on one context may write, so it needs the record of contexts, and gets a ModuleError. The other
     modules get an empty result, and show what they can without the names.
     """
-    control = next((entry for entry in params["contexts"] if entry["plane"] == "control"), None)
+    control = next((entry for entry in spec.contexts if entry.plane == "control"), None)
     if control is None:
         return {}
-    may_write = "context" in params
-    timeout = max(params["request_timeout"], _CONTROL_TIMEOUT) if may_write else params["request_timeout"]
-    namespace = params["operator_namespace"]
+    may_write = isinstance(spec, OneContextSpec)
+    timeout = max(spec.request_timeout, _CONTROL_TIMEOUT) if may_write else spec.request_timeout
+    namespace = spec.operator_namespace
 
     def read(_name: str) -> dict[str, str]:
         return read_recorded_names(Client(make_client_config(control, timeout)), namespace)
 
-    answers, problems = query_all([control["name"]], read, timeout)
+    answers, problems = query_all([control.name], read, timeout)
     for name, problem in problems.items():
         message = f"{name}: cannot read the names of the contexts in KubeBlocks: {get_reason(problem).rstrip('.')}."
         if may_write:
             raise ModuleError(f"{message} Check the access to the control plane, then run again.") from problem
         warn(f"{message} The names of the hosts are used instead.")
-    return answers.get(control["name"], {})
+    return answers.get(control.name, {})
 
 
 def read_recorded_names(client: Client, namespace: str) -> dict[str, str]:
@@ -180,36 +131,36 @@ def read_recorded_names(client: Client, namespace: str) -> dict[str, str]:
         raise ApiError(client.context, "read", f"ConfigMap {namespace}/{RECORD_CONFIG_MAP}", reason) from problem
 
 
-class Contexts(dict[str, dict[str, Any]]):
+class Contexts(dict[str, ContextSpec]):
     """Hold the contexts of the inventory, from a module's options ``contexts`` and ``request_timeout``.
 
     This is a dictionary whose values are the entries of ``contexts``. Its keys are the names in KubeBlocks, or with
     ``by="name"`` the names of the inventory's hosts.
     """
 
-    def __init__(self, params: Mapping[str, Any], by: str = "context") -> None:
-        super().__init__((entry[by], entry) for entry in params["contexts"])
-        self.timeout: float = params["request_timeout"]
+    def __init__(self, spec: SharedSpec, by: str = "context") -> None:
+        super().__init__((getattr(entry, by), entry) for entry in spec.contexts)
+        self.timeout: float = spec.request_timeout
 
     @property
     def control(self) -> str:
         """Return the name of the control plane's context, or "" if the inventory has none."""
-        return next((key for key, entry in self.items() if entry["plane"] == "control"), "")
+        return next((key for key, entry in self.items() if entry.plane == "control"), "")
 
     @property
     def data(self) -> list[str]:
         """Return the names of the contexts of all data planes."""
-        return [key for key, entry in self.items() if entry["plane"] == "data"]
+        return [key for key, entry in self.items() if entry.plane == "data"]
 
     @property
     def failure_domains(self) -> dict[str, str]:
         """Map each context for which the inventory declares a failure domain to that failure domain."""
-        return {key: entry["failure_domain"] for key, entry in self.items() if entry.get("failure_domain")}
+        return {key: entry.failure_domain for key, entry in self.items() if entry.failure_domain}
 
     @property
     def may_be_control_plane(self) -> list[str]:
         """Return the data planes that the inventory allows to be the same cluster as the control plane."""
-        return [key for key, entry in self.items() if entry.get("may_be_control_plane")]
+        return [key for key, entry in self.items() if entry.may_be_control_plane]
 
     def use_recorded_servers(self, record: Mapping[str, Mapping[str, str]]) -> None:
         """Set the ``server`` of each context to its address in the record of contexts, unless the inventory has one.
@@ -218,7 +169,7 @@ class Contexts(dict[str, dict[str, Any]]):
         living cluster would look dead to them.
         """
         for key in self.keys() & record.keys():
-            self[key] = {**self[key], "server": self[key].get("server") or record[key]["server"]}
+            self[key] = replace(self[key], server=self[key].server or record[key]["server"])
 
     def client(self, key: str, timeout: float | None = None) -> Client:
         """Return a Kubernetes client for this context, or raise ApiError if its kubeconfig does not have it.

@@ -19,6 +19,7 @@ from ._module import Module
 from ._postgresql import remains
 from ._postgresql.rules.checks import check_etcd_version
 from ._postgresql.rules.setup import get_setup
+from ._spec.shared import DatabaseName
 
 
 def open_store(module: Module, control: Client, key: str) -> Store | None:
@@ -27,17 +28,17 @@ def open_store(module: Module, control: Client, key: str) -> Store | None:
     ``key`` is ``namespace/name``. Raises ModuleError if the engine of that Cluster cannot be a coordinator, and
     ApiError.
     """
-    namespace, _slash, name = key.partition("/")
-    cluster = control.get(cluster_path(namespace, name))
+    name = DatabaseName.parse(key)
+    cluster = control.get(cluster_path(name.namespace, name.name))
     if cluster is None:
         return None
-    database = choose_database(cluster, {"namespace": namespace, "name": name, "component": ""})
-    marked = read_unavailable_contexts(control, module.params["operator_namespace"])
+    database = choose_database(cluster, name)
+    marked = read_unavailable_contexts(control, module.spec.operator_namespace)
     if get_engine(database.definition) is not ETCD:
         raise ModuleError(
             f"{key}: cannot keep the keys of a PostgreSQL in it, because it is no etcd. Correct postgresql_etcd."
         )
-    return EtcdStore(Contexts(module.params).clients(), database, marked)
+    return EtcdStore(Contexts(module.spec).clients(), database, marked)
 
 
 def list_dependents(control: Client, key: str = "") -> list[Mapping[str, Any]]:

@@ -19,6 +19,7 @@ from ._kubeblocks.rules.tls import Copy
 from ._postgresql.engine import PostgreSQL
 from ._postgresql.patroni import dismiss
 from ._postgresql.remains import list_etcds
+from ._spec.shared import DatabaseName
 
 ETCD = Etcd()
 POSTGRESQL = PostgreSQL()
@@ -65,23 +66,23 @@ def list_tls_copies(control: Client, operator_namespace: str) -> list[Copy]:
     return copies
 
 
-def guess_databases(params: Mapping[str, Any]) -> dict[Engine, Database]:
-    """Map each engine to the database that the options ``namespace``, ``name`` and ``component`` would mean.
+def guess_databases(name: DatabaseName) -> dict[Engine, Database]:
+    """Map each engine to the database that this name would mean.
 
     No cluster is asked. With these guesses, data planes can be queried without waiting for a control plane that may be
     dead.
     """
-    names = (params["namespace"], params["name"])
-    return {each: Database(*names, params["component"] or each.name, definition=each.definition) for each in ENGINES}
+    names = (name.namespace, name.name)
+    return {each: Database(*names, name.component or each.name, definition=each.definition) for each in ENGINES}
 
 
-def choose_database(cluster: Mapping[str, Any] | None, params: Mapping[str, Any]) -> Database:
-    """Return the database in this Cluster that the options ``namespace``, ``name`` and ``component`` mean.
+def choose_database(cluster: Mapping[str, Any] | None, name: DatabaseName) -> Database:
+    """Return the database in this Cluster that this name means.
 
     Without a ``component``, the component with the name of an engine is taken. If ``cluster`` is None or has no such
     component, the result is a database without members.
     """
-    guesses = guess_databases(params)
+    guesses = guess_databases(name)
     for engine, guess in guesses.items():
         if cluster and any(each["name"] == guess.component for each in cluster["spec"].get("componentSpecs") or []):
             database = parse_database(cluster, guess.component)
@@ -91,27 +92,26 @@ def choose_database(cluster: Mapping[str, Any] | None, params: Mapping[str, Any]
     return guesses[ENGINES[0]]
 
 
-def read_database(client: Client, params: Mapping[str, Any]) -> Database:
-    """Read the database that the options ``namespace``, ``name`` and ``component`` mean from the control plane.
+def read_database(client: Client, name: DatabaseName) -> Database:
+    """Read the database that this name means from the control plane.
 
     Raises ModuleError if its Cluster does not exist, or the database has no members.
     """
-    return choose_database(read_cluster(client, params), params)
+    return choose_database(read_cluster(client, name), name)
 
 
-def read_cluster(client: Client, params: Mapping[str, Any]) -> dict[str, Any]:
-    """Read the Cluster that the options ``namespace`` and ``name`` mean from the control plane.
+def read_cluster(client: Client, name: DatabaseName) -> dict[str, Any]:
+    """Read the Cluster that this name means from the control plane.
 
-    Raises ModuleError if the Cluster does not exist, or if the database that the option ``component`` means has no
+    Raises ModuleError if the Cluster does not exist, or if the database that its ``component`` means has no
     members or no placement.
     """
-    cluster = client.get(cluster_path(params["namespace"], params["name"]))
-    database = choose_database(cluster, params)
+    cluster = client.get(cluster_path(name.namespace, name.name))
+    database = choose_database(cluster, name)
     if cluster and database.replicas and database.placement:
         return dict(cluster)
-    name = f"{params['namespace']}/{params['name']}"
     reason = f"it has no component {database.component} with a placement" if cluster else "it does not exist"
-    raise ModuleError(f"{client.context}: cannot find the members of Cluster {name}: {reason}. Check its name.")
+    raise ModuleError(f"{client.context}: cannot find the members of Cluster {name.key}: {reason}. Check its name.")
 
 
 def read_named_databases(control: Client, keys: Sequence[str]) -> list[Database]:
@@ -121,10 +121,10 @@ def read_named_databases(control: Client, keys: Sequence[str]) -> list[Database]
     """
     databases = []
     for key in keys:
-        namespace, _slash, name = key.partition("/")
-        cluster = control.get(cluster_path(namespace, name))
+        name = DatabaseName.parse(key)
+        cluster = control.get(cluster_path(name.namespace, name.name))
         if cluster and not cluster["metadata"].get("deletionTimestamp"):
-            databases.append(choose_database(cluster, {"namespace": namespace, "name": name, "component": ""}))
+            databases.append(choose_database(cluster, name))
     return databases
 
 

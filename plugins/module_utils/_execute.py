@@ -3,7 +3,6 @@
 
 from __future__ import annotations
 
-import math
 import time
 import traceback
 from collections.abc import Callable
@@ -19,13 +18,15 @@ from ._kube.kubeconfig import IMPORT_ERROR, temporary_key_files
 from ._kubeblocks.identity import verify_identity
 from ._module import Module
 from ._report import hide_result_secrets
+from ._spec.option import Spec, make_argument_spec, make_spec
+from ._spec.shared import OneContextSpec, SharedSpec
 
 MISSING_LIBRARY = (
     "this needs the Python package kubernetes (35 or newer) where the task runs: {problem}. "
     "Install it for that Python, for example: pip install 'kubernetes>=35,!=36.0.0,!=36.0.1'"
 )
 OUTPUT = "output_lines"  # in the result of another process, for the action to display
-RunFunction = Callable[[Module], dict[str, Any]]
+RunFunction = Callable[[Module[Any]], dict[str, Any]]
 _PATIENCE_SECONDS = 60
 _MOST_REPETITIONS = 30  # a connection fails after 5 s, and one task can meet several outages
 _WITH_OWN_CHECK: set[RunFunction] = set()
@@ -40,32 +41,40 @@ def check_identity_itself(run: RunFunction) -> RunFunction:
     return run
 
 
-def _run_once(run: RunFunction, module: Module, params: dict[str, Any]) -> dict[str, Any]:
+def _run_once(run: RunFunction, module: Module[Any], spec: SharedSpec) -> dict[str, Any]:
     """Translate the names of contexts in the options, check the cluster's identity, and call ``run``."""
-    module.params = use_operator_names(params, module.warn)
-    if "context" in module.params and run not in _WITH_OWN_CHECK:
+    if spec.NEEDS_CONTEXTS and not spec.contexts:
+        raise ModuleError(
+            "contexts: the inventory has none. Put its hosts into the groups control_plane and data_plane."
+        )
+    module.spec = use_operator_names(spec, module.warn)
+    if isinstance(spec, OneContextSpec) and run not in _WITH_OWN_CHECK:
         verify_identity(module)
     return run(module)
 
 
-def _repeat_after_timeouts(run: RunFunction, module: Module) -> dict[str, Any]:
+def _repeat_after_timeouts(run: RunFunction, module: Module[Any]) -> dict[str, Any]:
     """Run a module, and if it is patient, repeat it after each timeout until the same error has lasted a minute."""
-    params, first_seen = module.params, dict[str, float]()
-    for _attempt in range(_MOST_REPETITIONS if module.is_patient else 0):
+    spec = module.spec
+    if not isinstance(spec, SharedSpec):  # it asks no cluster
+        return run(module)
+    first_seen: dict[str, float] = {}
+    repetitions = _MOST_REPETITIONS if module.is_patient else 0
+    for _attempt in range(repetitions):
         began = time.monotonic()
         try:
-            return _run_once(run, module, deepcopy(params))
+            return _run_once(run, module, deepcopy(spec))
         except (ApiError, ModuleError) as problem:
             now = time.monotonic()
             has_lasted = now - first_seen.setdefault(str(problem), now) >= _PATIENCE_SECONDS
-            has_waited = isinstance(problem, ModuleError) and now - began >= params.get("wait_timeout", math.inf)
+            has_waited = isinstance(problem, ModuleError) and now - began >= spec.wait_timeout
             if not problem.is_timeout or has_lasted or has_waited:
                 raise
             module.display(f"This task is repeated, because a cluster has not answered in time: {problem}")
-    return _run_once(run, module, params)
+    return _run_once(run, module, spec)
 
 
-def execute(run: RunFunction, module: Module) -> dict[str, Any]:
+def execute(run: RunFunction, module: Module[Any]) -> dict[str, Any]:
     """Run a module's ``run()`` and return the result of the task without secrets, also when it has failed.
 
     An exception becomes a result with ``failed`` and ``msg``. The result always has ``changed``, and has ``warnings``
@@ -91,17 +100,19 @@ def execute(run: RunFunction, module: Module) -> dict[str, Any]:
     return hide_result_secrets(result)
 
 
-def run_module(argument_spec: dict[str, Any], run: RunFunction) -> None:
+def run_module(spec: type[Spec], run: RunFunction) -> None:
     """Run ``run`` as an ordinary Ansible module in a process of its own, print its result, and exit.
 
     The lines that it displays are returned in ``output_lines``, for the action plugin to show.
     """
-    ansible_module = AnsibleModule(argument_spec=argument_spec, supports_check_mode=True)
+    ansible_module = AnsibleModule(argument_spec=make_argument_spec(spec), supports_check_mode=True)
     # Ansible would hide all values of secret options wherever they occur, for example "etcd". The options are not
     # returned.
     ansible_module.no_log_values.clear()
     lines: list[str] = []
-    module = Module(ansible_module.params, ansible_module.check_mode, ansible_module._diff, lines.append)
+    module = Module(
+        make_spec(spec, ansible_module.params), ansible_module.check_mode, ansible_module._diff, lines.append
+    )
     result = execute(run, module) | ({OUTPUT: lines} if lines else {})
     result["invocation"] = {}  # otherwise Ansible adds all options
     for text in result.pop("warnings", []):

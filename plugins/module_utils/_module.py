@@ -4,28 +4,29 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
-from dataclasses import dataclass, field
-from typing import Any
+from dataclasses import dataclass, field, replace
+from typing import TYPE_CHECKING, Any, Generic, TypeVar, cast
 
-from ._contexts import CONTEXTS_OPTION
 from ._kube.client import Client
 from ._kube.kubeconfig import make_client_config
 from ._report import SECRETS, hide_secrets
+from ._spec.option import Spec, SpecT
+from ._spec.shared import OneContextSpec, SharedSpec
 
-AUTH_OPTIONS: dict[str, dict[str, Any]] = {
-    "kubeconfig": {"type": "path"},
-    "context": {"type": "str", "required": True},
-    "request_timeout": {"type": "float", "default": 10.0},
-    "contexts": {**CONTEXTS_OPTION, "required": False, "default": []},
-    "operator_namespace": {"type": "str", "default": "kb-system"},
-}
+if TYPE_CHECKING:
+    import typing_extensions
+
+    # The default lets a function that only needs the shared options write ``Module``. Python itself has it from 3.13.
+    SpecT_co = typing_extensions.TypeVar("SpecT_co", bound=Spec, default=SharedSpec, covariant=True)
+else:
+    SpecT_co = TypeVar("SpecT_co", covariant=True)
 
 
 @dataclass
-class Module:
+class Module(Generic[SpecT_co]):
     """Hold the options and modes of one module call, its output, and a folder for files that later tasks need."""
 
-    params: dict[str, Any]
+    spec: SpecT_co
     check_mode: bool = False
     diff: bool = False
     output: Callable[[str], None] = lambda _text: None
@@ -55,7 +56,13 @@ class Module:
 
         ``at_least`` is the minimum timeout of a request in seconds, whatever the user has set.
         """
-        return Client(make_client_config(self.params, max(self.params["request_timeout"], at_least)))
+        if not isinstance(self.spec, OneContextSpec):
+            raise TypeError("this module has no context of its own")
+        return Client(make_client_config(self.spec, max(self.spec.request_timeout, at_least)))
+
+    def with_spec(self, spec: SpecT) -> Module[SpecT]:
+        """Return this module call with other options. It shares the output, the warnings and the verified UIDs."""
+        return replace(cast("Module[SpecT]", self), spec=spec)
 
 
 def join_results(*steps: Mapping[str, Any]) -> dict[str, Any]:

@@ -22,10 +22,6 @@ from ._kube.wait import wait_until
 from ._module import Module
 from ._run import RunId, get_run_id, is_run_alive, make_risk, read_command_line
 
-LEASE_OPTIONS: dict[str, Any] = {
-    "accept": {"type": "list", "elements": "str", "default": []},
-    "run_id": {"type": "str", "default": ""},
-}
 _HELM_WAIT_SECONDS = 600
 
 
@@ -46,7 +42,7 @@ def hold_lock(module: Module, client: Client, namespace: str, releases: list[str
     if WRITE_CHECKS:
         yield
         return
-    run_id, accept = module.params["run_id"] or str(get_run_id()), module.params["accept"]
+    run_id, accept = module.spec.run_id or str(get_run_id()), module.spec.accept
 
     def find_interrupted() -> set[str]:
         now = datetime.datetime.now(datetime.UTC)
@@ -75,9 +71,7 @@ def make_lock(module: Module, stack: ExitStack) -> Callable[[], None]:
 
     So a run that finds nothing to do takes no Lease.
     """
-    return cache(
-        lambda: stack.enter_context(hold_lock(module, module.client(), module.params["operator_namespace"], []))
-    )
+    return cache(lambda: stack.enter_context(hold_lock(module, module.client(), module.spec.operator_namespace, [])))
 
 
 @dataclass

@@ -17,24 +17,10 @@ description:
   - Only their owner can read the files, and no key is returned.
   - Writes nothing for a database without TLS, and while the control plane does not respond.
 extends_documentation_fragment:
-  - kubeblocks.multicluster._contexts
-  - kubeblocks.multicluster._cluster
+  - kubeblocks.multicluster._options.client_certificates
+  - kubeblocks.multicluster._options
   - kubeblocks.multicluster._attributes
   - kubeblocks.multicluster._attributes.writes
-options:
-  directory:
-    description: Where the files are written. It must exist.
-    type: path
-    required: true
-  accept:
-    description: Ids of findings to accept.
-    type: list
-    elements: str
-    default: []
-  request_timeout:
-    description: Seconds that one request may take.
-    type: float
-    default: 10.0
 """
 
 EXAMPLES = r"""
@@ -58,59 +44,47 @@ import tempfile
 from pathlib import Path
 from typing import Any
 
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._contexts import CONTEXTS_OPTION, Contexts
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._contexts import Contexts
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._coordinators import list_dependents
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._engines import choose_database, get_engine
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._execute import run_module
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.client import Client
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ApiError, ModuleError
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.clusters import (
-    CLUSTER_OPTIONS,
-    cluster_path,
-)
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.clusters import cluster_path
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules import tls as rules
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.tls import read_files
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
-
-ARGUMENT_SPEC: dict[str, Any] = {
-    **CLUSTER_OPTIONS,
-    "contexts": CONTEXTS_OPTION,
-    "directory": {"type": "path", "required": True},
-    "accept": {"type": "list", "elements": "str", "default": []},
-    "request_timeout": {"type": "float", "default": 10.0},
-}
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.checks import ClientCertificatesSpec
 
 
-def run(module: Module) -> dict[str, Any]:
+def run(module: Module[ClientCertificatesSpec]) -> dict[str, Any]:
     """Write the CA of a database, and its client certificate if it has one, into the option ``directory``.
 
     The contents come from the control plane. Returns ``changed``, and the paths as ``files``. The list is empty if the
     Cluster does not exist or has no TLS. If the Cluster cannot be read, there is only a warning, and the files stay as
     they are. Raises ModuleError if a file cannot be written.
     """
-    params, contexts = module.params, Contexts(module.params)
+    spec, contexts = module.spec, Contexts(module.spec)
     control = contexts.client(contexts.control)
     try:
-        cluster = control.get(cluster_path(params["namespace"], params["name"]))
+        cluster = control.get(cluster_path(spec.namespace, spec.name))
     except ApiError as problem:
-        module.warn(f"{params['namespace']}/{params['name']}: its files for TLS stay as they are: {problem}")
+        module.warn(f"{spec.key}: its files for TLS stay as they are: {problem}")
         cluster = None
     texts = _select_files(module, control, cluster) if cluster else {}
-    paths = {Path(params["directory"], name): text for name, text in texts.items()}
+    paths = {Path(spec.directory, name): text for name, text in texts.items()}
     try:
         outdated = [path for path, text in paths.items() if not _is_written(path, text)]
         for path in outdated if not module.check_mode else ():
             _write(path, paths[path])
     except OSError as problem:
-        raise ModuleError(
-            f"cannot write to {params['directory']}: {problem.strerror}. Choose another one."
-        ) from problem
+        raise ModuleError(f"cannot write to {spec.directory}: {problem.strerror}. Choose another one.") from problem
     return {"changed": bool(outdated), "files": [*map(str, paths)]}
 
 
-def _select_files(module: Module, control: Client, cluster: dict[str, Any]) -> dict[str, str]:
+def _select_files(module: Module[ClientCertificatesSpec], control: Client, cluster: dict[str, Any]) -> dict[str, str]:
     """Return the name and the text of each file for the clients of this Cluster, or nothing without TLS."""
-    database = choose_database(cluster, {**module.params, "component": ""})
+    database = choose_database(cluster, module.spec)
     engine = get_engine(database.definition)
     if not engine.list_tls_copies(cluster):
         return {}
@@ -121,14 +95,14 @@ def _select_files(module: Module, control: Client, cluster: dict[str, Any]) -> d
     return {rules.get_client_file_name(engine.name, name): text for name, text in texts.items()}
 
 
-def _may_have_clients(module: Module, control: Client, key: str) -> bool:
+def _may_have_clients(module: Module[ClientCertificatesSpec], control: Client, key: str) -> bool:
     """Return whether a client certificate may be written for the etcd ``key``, and warn if it may not.
 
     Each client of a coordinator controls the databases that use it. So a coordinator only gets a client certificate if
     the risk ``tls.client`` is accepted for it.
     """
     names = ["{namespace}/{name}".format(**each["metadata"]) for each in list_dependents(control, key)]
-    if not names or f"tls.client={key}" in module.params["accept"]:
+    if not names or f"tls.client={key}" in module.spec.accept:
         return True
     module.warn(
         f"{key}: no certificate for clients is written, because each could run programs in {', '.join(names)}, also "
@@ -155,7 +129,7 @@ def _write(path: Path, text: str) -> None:
 
 def main() -> None:
     """Run this Ansible module in a process of its own, for tasks that cannot run inside ansible-playbook."""
-    run_module(ARGUMENT_SPEC, run)
+    run_module(ClientCertificatesSpec, run)
 
 
 if __name__ == "__main__":

@@ -16,25 +16,10 @@ description:
     take it over.
   - Returns the differences in words.
 extends_documentation_fragment:
-  - kubeblocks.multicluster._auth
-  - kubeblocks.multicluster._contexts
+  - kubeblocks.multicluster._options.cluster_role_replica
+  - kubeblocks.multicluster._options
   - kubeblocks.multicluster._attributes
   - kubeblocks.multicluster._attributes.writes
-options:
-  contexts:
-    required: false
-    default: []
-  source_context:
-    description: Context of the control plane.
-    type: str
-    required: true
-  source_kubeconfig:
-    description: Path of the kubeconfig of the control plane. Without it, E(KUBECONFIG) or C(~/.kube/config) is used.
-    type: path
-  name:
-    description: Name of the ClusterRole.
-    type: str
-    default: kubeblocks-cluster-pod-role
 """
 
 EXAMPLES = r"""
@@ -59,15 +44,10 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.clie
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ModuleError
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.kubeconfig import make_client_config
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.objects import Change, object_path
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.permissions import POD_ROLE
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import AUTH_OPTIONS, Module
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.installation import RoleReplicaSpec
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.shared import Connection
 
-ARGUMENT_SPEC: dict[str, Any] = {
-    **AUTH_OPTIONS,
-    "source_context": {"type": "str", "required": True},
-    "source_kubeconfig": {"type": "path"},
-    "name": {"type": "str", "default": POD_ROLE},
-}
 _HELM_LABELS = (
     "app.kubernetes.io/managed-by",
     "helm.sh/chart",
@@ -76,31 +56,29 @@ _HELM_LABELS = (
 )
 
 
-def run(module: Module) -> dict[str, Any]:
+def run(module: Module[RoleReplicaSpec]) -> dict[str, Any]:
     """Copy the resolved rules of the control plane's ClusterRole to the ClusterRole in the task's data plane.
 
     Returns ``changed``, the ``differences`` in words, and usually a ``diff``. Nothing is written if the data plane is
     the control plane's own cluster. Raises ModuleError if the role in the control plane has no rules or does not exist.
     Check mode allows a missing role, because the operator may not be installed yet.
     """
-    params = module.params
-    source = {"context": params["source_context"], "kubeconfig": params["source_kubeconfig"]}
-    desired = make_role(params["name"])
+    spec = module.spec
+    source = Connection(context=spec.source_context, kubeconfig=spec.source_kubeconfig)
+    desired = make_role(spec.name)
     path = object_path(desired)
-    source_role = Client(make_client_config(source, params["request_timeout"])).get(path)
+    source_role = Client(make_client_config(source, spec.request_timeout)).get(path)
     client = module.client()
     observed = client.get(path)
     if source_role is None and module.check_mode:
         return {
             "changed": observed is None,
-            "differences": [
-                f"ClusterRole {params['name']} is created by the operator's chart, which is not installed yet"
-            ],
-            "diff": {"before": {}, "after": {"kind": "ClusterRole", "metadata": {"name": params["name"]}}},
+            "differences": [f"ClusterRole {spec.name} is created by the operator's chart, which is not installed yet"],
+            "diff": {"before": {}, "after": {"kind": "ClusterRole", "metadata": {"name": spec.name}}},
         }
     if source_role is None or not source_role.get("rules"):
         raise ModuleError(
-            f"{params['source_context']}: cannot copy ClusterRole {params['name']}: "
+            f"{spec.source_context}: cannot copy ClusterRole {spec.name}: "
             f"{'it does not exist' if source_role is None else 'it has no rules'}. Install the operator first: its "
             "chart creates the role, and the aggregation controller fills in the rules."
         )
@@ -108,7 +86,7 @@ def run(module: Module) -> dict[str, Any]:
         return {"changed": False, "differences": []}
     desired["rules"] = source_role["rules"]
     differences = find_differences(observed, desired)
-    module.display(*(f"{client.context}: ClusterRole {params['name']}: {line}" for line in differences))
+    module.display(*(f"{client.context}: ClusterRole {spec.name}: {line}" for line in differences))
     if differences and not module.check_mode:
         _apply(client, observed, desired)
     change = Change(observed, desired)
@@ -162,7 +140,7 @@ def _apply(client: Client, observed: dict[str, Any] | None, desired: dict[str, A
 
 def main() -> None:
     """Run this Ansible module in a process of its own, for tasks that cannot run inside ansible-playbook."""
-    run_module(ARGUMENT_SPEC, run)
+    run_module(RoleReplicaSpec, run)
 
 
 if __name__ == "__main__":

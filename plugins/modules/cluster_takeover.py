@@ -19,22 +19,10 @@ description:
     and if it is in O(namespace) or O(namespaces). Otherwise the message shows the copies, and the IDs to accept them.
   - Fails if O(name) has members or volumes, but its Cluster cannot be created, because a new one would start other members.
 extends_documentation_fragment:
-  - kubeblocks.multicluster._auth
-  - kubeblocks.multicluster._contexts
-  - kubeblocks.multicluster._cluster
+  - kubeblocks.multicluster._options.cluster_takeover
+  - kubeblocks.multicluster._options
   - kubeblocks.multicluster._attributes
   - kubeblocks.multicluster._attributes.writes
-options:
-  namespaces:
-    description: More namespaces that are for databases, and in which no other team can write.
-    type: list
-    elements: str
-    default: []
-  accept:
-    description: Other copies to use, as V(takeover.copy=ID).
-    type: list
-    elements: str
-    default: []
 """
 
 EXAMPLES = r"""
@@ -65,7 +53,7 @@ problems:
 
 from typing import Any
 
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._contexts import CONTEXTS_OPTION, Contexts
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._contexts import Contexts
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._execute import run_module
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._failover.takeover import (
     create_clusters,
@@ -74,19 +62,11 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._failover.
     replace_owners,
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ModuleError
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.clusters import CLUSTER_OPTIONS
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import AUTH_OPTIONS, Module
-
-ARGUMENT_SPEC: dict[str, Any] = {
-    **AUTH_OPTIONS,
-    "contexts": CONTEXTS_OPTION,
-    **CLUSTER_OPTIONS,
-    "namespaces": {"type": "list", "elements": "str", "default": []},
-    "accept": {"type": "list", "elements": "str", "default": []},
-}
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.etcd import TakeoverSpec
 
 
-def run(module: Module) -> dict[str, Any]:
+def run(module: Module[TakeoverSpec]) -> dict[str, Any]:
     """Create the Clusters of running databases again, and make them the owners of their objects.
 
     The Clusters are created in the task's control plane, from the copies of them in the data planes. Returns
@@ -94,12 +74,12 @@ def run(module: Module) -> dict[str, Any]:
     reason for each database that the operator still does not manage. Raises ModuleError if the database of the options
     ``namespace`` and ``name`` has such a problem. Other databases only cause a warning.
     """
-    params, contexts, control = module.params, Contexts(module.params), module.client()
+    spec, contexts, control = module.spec, Contexts(module.spec), module.client()
     clients = {context: contexts.client(context) for context in contexts.data}
     objects = list_objects(clients)
     created, problems = create_clusters(module, control, clients, objects)
     for key, reason in problems.items():
-        if key == f"{params['namespace']}/{params['name']}":
+        if key == spec.key:
             raise ModuleError(f"{key}: cannot take over this database: {reason}.")
         module.warn(f"{key}: the operator does not manage this database: {reason}.")
     taken_over = replace_owners(module, control, clients, objects)
@@ -115,7 +95,7 @@ def run(module: Module) -> dict[str, Any]:
 
 def main() -> None:
     """Run this Ansible module in a process of its own, for tasks that cannot run inside ansible-playbook."""
-    run_module(ARGUMENT_SPEC, run)
+    run_module(TakeoverSpec, run)
 
 
 if __name__ == "__main__":

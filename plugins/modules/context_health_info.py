@@ -20,16 +20,10 @@ description:
   - KubeBlocks' own status is not used, because it can stay C(Running) while a cluster is lost.
   - Calculates for each etcd how many voters would be left without each data plane.
 extends_documentation_fragment:
-  - kubeblocks.multicluster._contexts
-  - kubeblocks.multicluster._health
-  - kubeblocks.multicluster._pods
+  - kubeblocks.multicluster._options.context_health_info
+  - kubeblocks.multicluster._options
   - kubeblocks.multicluster._attributes
   - kubeblocks.multicluster._attributes.info
-options:
-  request_timeout:
-    description: Seconds that one request may take.
-    type: float
-    default: 3.0
 """
 
 EXAMPLES = r"""
@@ -89,7 +83,6 @@ from typing import Any
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._execute import run_module
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._health.observe import (
-    HEALTH_OPTIONS,
     HealthReport,
     format_verdicts,
     observe_health,
@@ -97,18 +90,17 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._health.ob
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._health.rules import verdict as rules
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.failover import HealthSpec
 
-ARGUMENT_SPEC: dict[str, Any] = {**HEALTH_OPTIONS, "request_timeout": {"type": "float", "default": 3.0}}
 
-
-def run(module: Module) -> dict[str, Any]:
+def run(module: Module[HealthSpec]) -> dict[str, Any]:
     """Observe all data planes until their verdicts are stable, and display the verdicts as a table.
 
     Returns ``verdicts``, ``quorums``, ``members``, ``marked``, ``not_checked``, ``samples`` and ``table``, as RETURN
     describes them. A dead cluster is no error. Raises ModuleError if the options ``window`` and ``samples`` are too
     small for a verdict.
     """
-    require_long_observation(module.params)
+    require_long_observation(module.spec)
     health = observe_health(module)
     result = _make_result(health)
     module.display(*result["table"] + result["not_checked"])
@@ -155,7 +147,7 @@ def _calculate_quorums(health: HealthReport, key: str) -> dict[str, Any]:
 
 def main() -> None:
     """Run this Ansible module in a process of its own, for tasks that cannot run inside ansible-playbook."""
-    run_module(ARGUMENT_SPEC, run)
+    run_module(HealthSpec, run)
 
 
 if __name__ == "__main__":

@@ -17,21 +17,10 @@ description:
   - Fails if the UID is not the expected one. With O(contexts) it also fails if the control plane has another cluster on
     record for this context, or if a data plane belongs to another control plane.
 extends_documentation_fragment:
-  - kubeblocks.multicluster._auth
-  - kubeblocks.multicluster._contexts
+  - kubeblocks.multicluster._options.context_identity_info
+  - kubeblocks.multicluster._options
   - kubeblocks.multicluster._attributes
   - kubeblocks.multicluster._attributes.info
-options:
-  expected_uid:
-    description: The expected UID. Empty to accept any.
-    type: str
-    default: ""
-  contexts:
-    description:
-      - All contexts, to compare with the record in the control plane. Empty to skip that.
-      - The filter P(kubeblocks.multicluster.contexts#filter) makes this list from the inventory.
-    required: false
-    default: []
 """
 
 EXAMPLES = r"""
@@ -84,21 +73,17 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.erro
     make_other_cluster_error,
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.identity import describe_identity
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import AUTH_OPTIONS, Module
-
-ARGUMENT_SPEC: dict[str, Any] = {
-    **AUTH_OPTIONS,
-    "expected_uid": {"type": "str", "default": ""},
-}
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.installation import IdentitySpec
 
 
-def run(module: Module) -> dict[str, Any]:
+def run(module: Module[IdentitySpec]) -> dict[str, Any]:
     """Return the identity of the task's cluster, and how tasks of kubernetes.core reach that cluster.
 
     The result has only the key ``identity``, which RETURN describes. Raises ModuleError if the option ``expected_uid``
     is set and the cluster has another identity.
     """
-    identity, expected_uid = describe_identity(module), module.params["expected_uid"]
+    identity, expected_uid = describe_identity(module), module.spec.expected_uid
     if expected_uid not in ("", identity["uid"]):
         raise make_other_cluster_error(identity["context"], "write", expected_uid, identity["uid"])
     return {"identity": identity}
@@ -106,7 +91,7 @@ def run(module: Module) -> dict[str, Any]:
 
 def main() -> None:
     """Run this Ansible module in a process of its own, for tasks that cannot run inside ansible-playbook."""
-    run_module(ARGUMENT_SPEC, run)
+    run_module(IdentitySpec, run)
 
 
 if __name__ == "__main__":

@@ -27,102 +27,10 @@ description:
   - A mark is removed only if the cluster has been healthy for a while, is the same cluster, accepts the operator's
     credential, and has no orphans.
 extends_documentation_fragment:
-  - kubeblocks.multicluster._auth
-  - kubeblocks.multicluster._contexts
-  - kubeblocks.multicluster._health
-  - kubeblocks.multicluster._pods
+  - kubeblocks.multicluster._options.context_mark
+  - kubeblocks.multicluster._options
   - kubeblocks.multicluster._attributes
   - kubeblocks.multicluster._attributes.writes
-options:
-  request_timeout:
-    description: Seconds that one request may take.
-    type: float
-    default: 3.0
-  state:
-    description: Whether the contexts must be marked or unmarked.
-    type: str
-    default: marked
-    choices: [marked, unmarked]
-  names:
-    description:
-      - The contexts, by their names in the kubeconfig.
-      - By default all dead contexts are marked (V(marked)), or all marked ones are unmarked (V(unmarked)).
-    type: list
-    elements: str
-    default: []
-  simulate:
-    description:
-      - Show what would happen if O(names) were dead. Takes one sample and writes nothing except a short-lived Pod.
-      - The members in these contexts are assumed to be lost.
-    type: bool
-    default: false
-  purpose:
-    description: Use V(maintenance) to mark a context whose API server responds.
-    type: str
-    default: failure
-    choices: [failure, maintenance]
-  command: {description: Beginning of the next command that is shown after a refusal., type: str, default: ansible-playbook}
-  reason:
-    description: The reason, for the record.
-    type: str
-    default: ""
-  accept:
-    description: Ids of refusals to accept in this run, such as V(failover.weak_evidence).
-    type: list
-    elements: str
-    default: []
-  orphans:
-    description:
-      - What to do with orphans, which are objects in a returned cluster that no longer exist in the control plane.
-      - V(report) fails and lists them. V(adopt) labels them, so that they are kept and not reported again. V(delete)
-        deletes them.
-    type: str
-    default: report
-    choices: [report, adopt, delete]
-  delete_claims:
-    description: PersistentVolumeClaims (namespace/name) that may be deleted with O(orphans=delete).
-    type: list
-    elements: str
-    default: []
-  method:
-    description:
-      - V(helm) upgrades the release from its own record, without hooks. V(patch) changes the two Deployments, so that
-        the release is outdated until Helm runs again. V(auto) uses V(helm) if nothing else would change.
-    type: str
-    default: auto
-    choices: [auto, helm, patch]
-  helm_binary:
-    description: Name or path of helm.
-    type: str
-    default: helm
-  secret:
-    description: Name of the Secret with the operator's contexts.
-    type: str
-    default: kubeblocks-contexts
-  service_account:
-    description:
-      - The operator's ServiceAccount in the data planes.
-      - It gets a new token if the CronJob has missed a renewal, or if the old token was revoked.
-    type: str
-    default: kubeblocks-operator
-  watch_timeout:
-    description: Seconds to wait for the operator before the previous marks are restored.
-    type: int
-    default: 420
-  sync_timeout:
-    description:
-      - Seconds after which an operator ends if it cannot fill its caches. If its metrics cannot be read, it must run
-        for longer than that.
-    type: int
-    default: 345
-  members_timeout:
-    description: Seconds to wait until all members in an unmarked context vote.
-    type: int
-    default: 300
-  run_id:
-    description: ID of this run, for the record and the Lease. Set automatically.
-    type: str
-    default: ""
 """
 
 EXAMPLES = r"""
@@ -249,53 +157,24 @@ from typing import Any
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._execute import run_module
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._failover.mark import mark_contexts
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._failover.operator_update import AUTO, HELM, PATCH
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._failover.plan import MARKED, UNMARKED
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._failover.rules.mark import FAILURE, MAINTENANCE
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._failover.rules.unmark import ORPHAN_ACTIONS
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._failover.plan import MARKED
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._failover.unmark import unmark_contexts
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._health.observe import HEALTH_OPTIONS
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import AUTH_OPTIONS, Module
-
-__all__ = ["ARGUMENT_SPEC", "run"]
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.failover import FailoverSpec
 
 
-def run(module: Module) -> dict[str, Any]:
+def run(module: Module[FailoverSpec]) -> dict[str, Any]:
     """Mark data planes as unavailable to the operator or remove their marks, as the option ``state`` says.
 
     Both change the operator's Deployments and the record of marks in the control plane. RETURN describes the result.
     Raises ModuleError with all refusals that were not accepted.
     """
-    return mark_contexts(module) if module.params["state"] == MARKED else unmark_contexts(module)
-
-
-ARGUMENT_SPEC: dict[str, Any] = {
-    **AUTH_OPTIONS,
-    **HEALTH_OPTIONS,
-    "request_timeout": {"type": "float", "default": 3.0},
-    "state": {"type": "str", "default": MARKED, "choices": [MARKED, UNMARKED]},
-    "names": {"type": "list", "elements": "str", "default": []},
-    "simulate": {"type": "bool", "default": False},
-    "purpose": {"type": "str", "default": FAILURE, "choices": [FAILURE, MAINTENANCE]},
-    "command": {"type": "str", "default": "ansible-playbook"},
-    "reason": {"type": "str", "default": ""},
-    "accept": {"type": "list", "elements": "str", "default": []},
-    "orphans": {"type": "str", "default": ORPHAN_ACTIONS[0], "choices": list(ORPHAN_ACTIONS)},
-    "delete_claims": {"type": "list", "elements": "str", "default": []},
-    "method": {"type": "str", "default": AUTO, "choices": [AUTO, HELM, PATCH]},
-    "helm_binary": {"type": "str", "default": "helm"},
-    "secret": {"type": "str", "default": "kubeblocks-contexts", "no_log": False},
-    "service_account": {"type": "str", "default": "kubeblocks-operator"},
-    "watch_timeout": {"type": "int", "default": 420},
-    "sync_timeout": {"type": "int", "default": 345},
-    "members_timeout": {"type": "int", "default": 300},
-    "run_id": {"type": "str", "default": ""},
-}
+    return mark_contexts(module) if module.spec.state == MARKED else unmark_contexts(module)
 
 
 def main() -> None:
     """Run this Ansible module in a process of its own, for tasks that cannot run inside ansible-playbook."""
-    run_module(ARGUMENT_SPEC, run)
+    run_module(FailoverSpec, run)
 
 
 if __name__ == "__main__":

@@ -16,22 +16,10 @@ description:
   - So a second run needs two requests and changes nothing, and manual changes of a CRD are reverted.
   - CRDs that are no longer in the file are kept.
 extends_documentation_fragment:
-  - kubeblocks.multicluster._auth
-  - kubeblocks.multicluster._contexts
+  - kubeblocks.multicluster._options.crd_bundle
+  - kubeblocks.multicluster._options
   - kubeblocks.multicluster._attributes
   - kubeblocks.multicluster._attributes.writes
-options:
-  contexts:
-    required: false
-    default: []
-  source:
-    description: File, directory or URL with the CRDs of a KubeBlocks release.
-    type: str
-    required: true
-  namespace:
-    description: Namespace of the record. It must exist.
-    type: str
-    default: kb-system
 """
 
 EXAMPLES = r"""
@@ -70,20 +58,16 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.crd_
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ApiError
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.objects import object_path
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import AUTH_OPTIONS, Module
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.installation import CrdSpec
 
-ARGUMENT_SPEC: dict[str, Any] = {
-    **AUTH_OPTIONS,
-    "source": {"type": "str", "required": True},
-    "namespace": {"type": "str", "default": "kb-system"},
-}
 _CRDS_PATH = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions"
 _APPLY_TIMEOUT = 60.0
 _RETRY_SECONDS = 300.0
 _PAUSE = 5.0
 
 
-def run(module: Module) -> dict[str, Any]:
+def run(module: Module[CrdSpec]) -> dict[str, Any]:
     """Apply the CRDs that have changed since the last run, and update the record of applied CRDs.
 
     That record is a ConfigMap with the version of the source and the generation of each CRD. All CRDs are applied if
@@ -91,8 +75,8 @@ def run(module: Module) -> dict[str, Any]:
     with an entry for each CRD, and after a change also ``changed`` and ``diff``. Raises ModuleError if the source
     cannot be read.
     """
-    client, source = module.client(at_least=_APPLY_TIMEOUT), module.params["source"]
-    recorded = read_crd_record(client, module.params["namespace"])
+    client, source = module.client(at_least=_APPLY_TIMEOUT), module.spec.source
+    recorded = read_crd_record(client, module.spec.namespace)
     live = {
         item["metadata"]["name"]: item["metadata"]["generation"] for item in client.list(_CRDS_PATH, metadata_only=True)
     }
@@ -110,7 +94,7 @@ def run(module: Module) -> dict[str, Any]:
         generations = {**recorded.get("generations", {}), **_apply_crds(client, drifted)}
         desired = {body["metadata"]["name"] for body in bodies}
         record = {"version": version, "generations": {name: generations[name] for name in sorted(desired)}}
-        body = _make_record(module.params["namespace"], record)
+        body = _make_record(module.spec.namespace, record)
         client.apply(object_path(body), body)
     objects = [_make_result(body["metadata"]["name"], "apply" if body in drifted else "none") for body in bodies]
     return {"changed": True, "objects": objects, "diff": diff}
@@ -172,7 +156,7 @@ def _make_result(name: str, method: str) -> dict[str, Any]:
 
 def main() -> None:
     """Run this Ansible module in a process of its own, for tasks that cannot run inside ansible-playbook."""
-    run_module(ARGUMENT_SPEC, run)
+    run_module(CrdSpec, run)
 
 
 if __name__ == "__main__":

@@ -22,10 +22,8 @@ description:
   - Old backups are deleted after a new one is complete. Other files are never deleted.
   - Works without the control plane.
 extends_documentation_fragment:
-  - kubeblocks.multicluster._contexts
-  - kubeblocks.multicluster._database
-  - kubeblocks.multicluster._database.credentials
-  - kubeblocks.multicluster._backup
+  - kubeblocks.multicluster._options.database_backup
+  - kubeblocks.multicluster._options
   - kubeblocks.multicluster._attributes
 attributes:
   diff_mode:
@@ -35,31 +33,6 @@ attributes:
     description: A second run right after the first changes nothing.
     support: none
     details: Each run saves a new snapshot.
-options:
-  keep:
-    description: How many backups of this etcd to keep. V(0) keeps all.
-    type: int
-    default: 14
-  keep_days:
-    description:
-      - For how many days to keep backups. V(0) sets no limit.
-      - The newest backup is always kept, and so is the newest one with an earlier cluster ID.
-    type: float
-    default: 0
-  restore_test:
-    description:
-      - Whether to also restore each snapshot in the member's Pod, as a test. This needs twice the room.
-      - A PostgreSQL is restored and checked in a temporary Pod with a volume of its size, in another cluster.
-    type: bool
-    default: false
-  request_timeout:
-    description: Seconds that one request may take.
-    type: float
-    default: 10.0
-  timeout:
-    description: Seconds to save, check and copy a snapshot.
-    type: int
-    default: 3600
 """
 
 EXAMPLES = r"""
@@ -128,7 +101,6 @@ from dataclasses import asdict, replace
 from typing import Any
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._backup.backups import (
-    STORE_OPTIONS,
     Store,
     delete_backup,
     list_backups,
@@ -171,32 +143,22 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblock
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.context_record import read_record
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.marks import read_unavailable_contexts
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.members import DATABASE_OPTIONS
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.database import Database
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.backups import back_up
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._run import get_author
-
-ARGUMENT_SPEC: dict[str, Any] = {
-    **DATABASE_OPTIONS,
-    **STORE_OPTIONS,
-    "keep": {"type": "int", "default": 14},
-    "keep_days": {"type": "float", "default": 0},
-    "restore_test": {"type": "bool", "default": False},
-    "request_timeout": {"type": "float", "default": 10.0},
-    "timeout": {"type": "int", "default": 3600},
-}
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.operations import BackupSpec
 
 
-def run(module: Module) -> dict[str, Any]:
+def run(module: Module[BackupSpec]) -> dict[str, Any]:
     """Make a new backup of the database that the options name, also while the control plane is down.
 
     An engine that takes its own backups, as PostgreSQL does, is asked for one. Of an etcd, a snapshot is saved in a
     folder or a store, and old backups are deleted. RETURN describes the result. Raises ModuleError or ApiError if no
     backup could be made.
     """
-    cluster, marked, record = _read_control_plane(module, Contexts(module.params))
-    database = choose_database(cluster, module.params)
+    cluster, marked, record = _read_control_plane(module, Contexts(module.spec))
+    database = choose_database(cluster, module.spec)
     uids = {context: entry["uid"] for context, entry in record.items()}
     if get_engine(database.definition) is POSTGRESQL:  # its members write to the store themselves
         return back_up(module, cluster, marked, uids)
@@ -204,14 +166,14 @@ def run(module: Module) -> dict[str, Any]:
 
 
 def _save_snapshot(
-    module: Module, database: Database, marked: Sequence[str], uids: Mapping[str, str]
+    module: Module[BackupSpec], database: Database, marked: Sequence[str], uids: Mapping[str, str]
 ) -> dict[str, Any]:
     """Save a snapshot of a member that has the latest writes, then delete old backups, and return the result.
 
     Members in the ``marked`` contexts are not used. ``uids`` has the recorded identity of each context.
     """
-    params = module.params
-    store = open_store(params)
+    spec = module.spec
+    store = open_store(spec)
     key = make_database_key(database.namespace, database.name, database.component)
     earlier, sizes = list_backups(store, key)  # first, so that a missing permission is found before the snapshot
     source = choose_backup_source(module, database, marked, uids)
@@ -234,7 +196,7 @@ def _save_snapshot(
                 "the files of those that you do not need."
             )
     sizes = {**sizes, backup.snapshot: backup.size}
-    expired = select_expired([*earlier, backup], sizes, params["keep"], params["keep_days"], oldest)
+    expired = select_expired([*earlier, backup], sizes, spec.keep, spec.keep_days, oldest)
     if not module.check_mode:
         expired = _delete(module, store, expired)
     damaged = [each.name for each in earlier if each.state == COMPLETE and not is_usable(each, sizes)]
@@ -255,22 +217,22 @@ def _save_snapshot(
     }
 
 
-def _note(module: Module, backup: Backup, location: str, uids: Mapping[str, str]) -> None:
+def _note(module: Module[BackupSpec], backup: Backup, location: str, uids: Mapping[str, str]) -> None:
     """Write a finished backup into the record of backups in the control plane, so that ``status`` shows it.
 
     That is only done if the control plane responds and has its recorded identity. An error is only a warning.
     """
-    contexts = Contexts(module.params)
+    contexts = Contexts(module.spec)
     try:
         if contexts.control in uids:
             control = contexts.client(contexts.control)
             require_cluster_uid(control, uids[contexts.control], "note a backup")
-            note_backup(control, module.params["operator_namespace"], backup, location, get_author())
+            note_backup(control, module.spec.operator_namespace, backup, location, get_author())
     except (ApiError, ModuleError) as problem:
         module.warn(f"The backup is complete, but status will not show it: {problem}")
 
 
-def _describe(module: Module, store: Store, backup: Backup, deleted: int) -> str:
+def _describe(module: Module[BackupSpec], store: Store, backup: Backup, deleted: int) -> str:
     """Return the summary of a backup for the user. ``deleted`` is the number of old backups that were deleted."""
     if module.check_mode:
         return (
@@ -283,45 +245,45 @@ def _describe(module: Module, store: Store, backup: Backup, deleted: int) -> str
 
 
 def _read_control_plane(
-    module: Module, contexts: Contexts
+    module: Module[BackupSpec], contexts: Contexts
 ) -> tuple[Mapping[str, Any], Sequence[str], Mapping[str, Mapping[str, str]]]:
     """Return the Cluster of the database, the marked contexts, and the record of contexts.
 
     A backup is possible without the control plane. The Cluster then comes from its copies in the data planes, and the
     other two values are empty. Raises ModuleError if the data planes do not agree on a copy either.
     """
-    namespace = module.params["operator_namespace"]
+    namespace = module.spec.operator_namespace
     try:
         if contexts.control:
             client = contexts.client(contexts.control)
             record = read_record(client, namespace) or {}
-            return read_cluster(client, module.params), read_unavailable_contexts(client, namespace), record
+            return read_cluster(client, module.spec), read_unavailable_contexts(client, namespace), record
     except (ApiError, ModuleError) as problem:  # it may be a new one, after the old one was lost
         module.warn(f"The identity of the clusters is not verified: {problem}")
-    params = module.params
-    cluster = find_copied_cluster(contexts, params["namespace"], params["name"])
+    spec = module.spec
+    cluster = find_copied_cluster(contexts, spec.namespace, spec.name)
     if cluster is None:
         raise ModuleError(
-            f"{params['namespace']}/{params['name']}: cannot back it up: the control plane does not know this "
+            f"{spec.key}: cannot back it up: the control plane does not know this "
             "Cluster, and no two data planes have the same copy of it, so it is unknown which Pods are its members. "
             "Check its name, or run again when the control plane responds."
         )
     return cluster, [], {}
 
 
-def _save(module: Module, store: Store, source: BackupSource, backup: Backup) -> Backup:
+def _save(module: Module[BackupSpec], store: Store, source: BackupSource, backup: Backup) -> Backup:
     """Take a snapshot, save it with its manifest in the folder or store, and return the complete backup.
 
     An incomplete manifest is written first, so that a later run finds and deletes what this run leaves if it is killed.
     After an ApiError or a ModuleError, the files are deleted at once.
     """
-    params = module.params
+    spec = module.spec
     write_manifest(store, backup)
     try:
         path = store.prepare(backup.snapshot)
         facts = source.save(path)
         store.add(path, backup.snapshot)
-        complete = replace(backup, **facts, state=COMPLETE, restored=params["restore_test"])
+        complete = replace(backup, **facts, state=COMPLETE, restored=spec.restore_test)
         write_manifest(store, complete)
     except (ApiError, ModuleError):
         _delete(module, store, [backup])
@@ -329,7 +291,7 @@ def _save(module: Module, store: Store, source: BackupSource, backup: Backup) ->
     return complete
 
 
-def _delete(module: Module, store: Store, backups: Iterable[Backup]) -> list[Backup]:
+def _delete(module: Module[BackupSpec], store: Store, backups: Iterable[Backup]) -> list[Backup]:
     """Delete these backups, and return those that were deleted.
 
     An error is only a warning, because a new backup matters more.
@@ -346,7 +308,7 @@ def _delete(module: Module, store: Store, backups: Iterable[Backup]) -> list[Bac
 
 def main() -> None:
     """Run this Ansible module in a process of its own, for tasks that cannot run inside ansible-playbook."""
-    run_module(ARGUMENT_SPEC, run)
+    run_module(BackupSpec, run)
 
 
 if __name__ == "__main__":

@@ -19,25 +19,10 @@ description:
   - Pauses the keepers for members that a restore has given up, and ends all other pauses.
   - Data planes that are marked as unavailable are skipped. No member is restarted.
 extends_documentation_fragment:
-  - kubeblocks.multicluster._auth
-  - kubeblocks.multicluster._contexts
-  - kubeblocks.multicluster._pods
+  - kubeblocks.multicluster._options.database_keepers
+  - kubeblocks.multicluster._options
   - kubeblocks.multicluster._attributes
   - kubeblocks.multicluster._attributes.writes
-options:
-  databases:
-    description: As namespace/name. Those that do not exist are skipped.
-    type: list
-    elements: str
-    required: true
-  image:
-    description: Image of the keepers. It needs Python 3.10 or newer as C(python3).
-    type: str
-    required: true
-  wait_timeout:
-    description: Seconds to wait for each keeper.
-    type: int
-    default: 300
 """
 
 EXAMPLES = r"""
@@ -59,35 +44,25 @@ objects:
 
 from typing import Any
 
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._contexts import CONTEXTS_OPTION
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._engines import read_named_databases
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._execute import run_module
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.keepers import update_keepers
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.pod_settings import POD_OPTIONS
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import AUTH_OPTIONS, Module
-
-ARGUMENT_SPEC: dict[str, Any] = {
-    **POD_OPTIONS,
-    **AUTH_OPTIONS,
-    "contexts": CONTEXTS_OPTION,
-    "databases": {"type": "list", "elements": "str", "required": True},
-    "image": {"type": "str", "required": True},
-    "wait_timeout": {"type": "int", "default": 300},
-}
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.etcd import KeepersSpec
 
 
-def run(module: Module) -> dict[str, Any]:
+def run(module: Module[KeepersSpec]) -> dict[str, Any]:
     """Create or update the keepers of the databases in the option ``databases``, and wait until they work.
 
     Marked data planes are skipped. Returns ``changed``, and the ``objects`` that were written. Raises ModuleError if an
     object belongs to somebody else, or if a keeper does not work in time.
     """
-    return update_keepers(module, read_named_databases(module.client(), module.params["databases"]))
+    return update_keepers(module, read_named_databases(module.client(), module.spec.databases))
 
 
 def main() -> None:
     """Run this Ansible module in a process of its own, for tasks that cannot run inside ansible-playbook."""
-    run_module(ARGUMENT_SPEC, run)
+    run_module(KeepersSpec, run)
 
 
 if __name__ == "__main__":

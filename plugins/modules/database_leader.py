@@ -19,23 +19,10 @@ description:
     O(avoid).
   - The primary of a PostgreSQL that ends up away from its home stays there until failback.
 extends_documentation_fragment:
-  - kubeblocks.multicluster._auth
-  - kubeblocks.multicluster._contexts
-  - kubeblocks.multicluster._database
-  - kubeblocks.multicluster._database.credentials
-  - kubeblocks.multicluster._lease
+  - kubeblocks.multicluster._options.database_leader
+  - kubeblocks.multicluster._options
   - kubeblocks.multicluster._attributes
   - kubeblocks.multicluster._attributes.writes
-options:
-  member:
-    description: Name of the Pod that should lead. By default the first one that can, if the present leader has to move.
-    type: str
-    default: ""
-  avoid:
-    description: Contexts in which the leader should not be, for example because work on them is planned.
-    type: list
-    elements: str
-    default: []
 """
 
 EXAMPLES = r"""
@@ -76,20 +63,12 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.erro
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.credentials import read_credentials
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.home import note_leader
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.marks import read_unavailable_contexts
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.members import DATABASE_OPTIONS
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import AUTH_OPTIONS, Module
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._run_lock import LEASE_OPTIONS, hold_lock
-
-ARGUMENT_SPEC: dict[str, Any] = {
-    **AUTH_OPTIONS,
-    **DATABASE_OPTIONS,
-    **LEASE_OPTIONS,
-    "member": {"type": "str", "default": ""},
-    "avoid": {"type": "list", "elements": "str", "default": []},
-}
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._run_lock import hold_lock
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.operations import SwitchoverSpec
 
 
-def run(module: Module) -> dict[str, Any]:
+def run(module: Module[SwitchoverSpec]) -> dict[str, Any]:
     """Move the leader of a database to the option ``member``, or out of the avoided and marked contexts.
 
     The Lease is held during the move. If the leader ends up away from its home on purpose, an annotation of the Cluster
@@ -97,35 +76,35 @@ def run(module: Module) -> dict[str, Any]:
     ``previous_leader``, and ``leader_context``. Raises ModuleError if ``avoid`` has an unknown context, if there is no
     leader, or if the leader must move and no suitable member can lead.
     """
-    params, client = module.params, module.client()
-    contexts = Contexts(params)
-    unknown = [name for name in params["avoid"] if name not in contexts]
+    spec, client = module.spec, module.client()
+    contexts = Contexts(spec)
+    unknown = [name for name in spec.avoid if name not in contexts]
     if unknown:
         raise ModuleError(
             f"cannot avoid {', '.join(unknown)}: the inventory does not have this context (it has: "
             f"{', '.join(contexts)}). Correct the name."
         )
-    cluster = read_cluster(client, params)
-    database = choose_database(cluster, params)
+    cluster = read_cluster(client, spec)
+    database = choose_database(cluster, spec)
     engine = get_engine(database.definition)
-    marked = read_unavailable_contexts(client, params["operator_namespace"])
+    marked = read_unavailable_contexts(client, spec.operator_namespace)
     move = engine.leader_move(
         contexts.clients(),
         database,
         marked,
-        avoided=[*params["avoid"], *(() if params["member"] else marked)],
-        requested=params["member"],
-        credentials=read_credentials(params["credentials_secret"]),
+        avoided=[*spec.avoid, *(() if spec.member else marked)],
+        requested=spec.member,
+        credentials=read_credentials(spec.credentials_secret),
     )
     choice = move.choose()
     if choice.leader is None or choice.problem:
         raise ModuleError(f"{database.key}: cannot move the leader: {choice.problem}. Nothing was changed.")
     before, after = choice.leader, choice.target or choice.leader
     if choice.target and not module.check_mode:
-        with hold_lock(module, client, params["operator_namespace"], []):  # another run may be moving it away
+        with hold_lock(module, client, spec.operator_namespace, []):  # another run may be moving it away
             after = move.apply(choice).leader or before
     home = engine.get_home(cluster)
-    is_meant = choice.target or params["member"] or home in params["avoid"]
+    is_meant = choice.target or spec.member or home in spec.avoid
     is_noted = bool(is_meant) and note_leader(module, cluster, home, after.context)
     verb = "would move" if module.check_mode else "moved"
     module.display(
@@ -142,7 +121,7 @@ def run(module: Module) -> dict[str, Any]:
 
 def main() -> None:
     """Run this Ansible module in a process of its own, for tasks that cannot run inside ansible-playbook."""
-    run_module(ARGUMENT_SPEC, run)
+    run_module(SwitchoverSpec, run)
 
 
 if __name__ == "__main__":

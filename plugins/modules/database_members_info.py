@@ -18,37 +18,10 @@ description:
     all is well.
   - With O(wait) it waits until the members form one etcd cluster, and shows the progress.
 extends_documentation_fragment:
-  - kubeblocks.multicluster._contexts
-  - kubeblocks.multicluster._members
+  - kubeblocks.multicluster._options.database_members_info
+  - kubeblocks.multicluster._options
   - kubeblocks.multicluster._attributes
   - kubeblocks.multicluster._attributes.info
-options:
-  wait:
-    description: Whether to wait until nothing is missing. Check mode does not wait.
-    type: bool
-    default: false
-  wait_timeout:
-    description: Seconds to wait. The module does not fail after that, but returns what is missing.
-    type: int
-    default: 300
-  wait_phase:
-    description:
-      - Whether to wait for the phase of the Cluster too. This needs the control plane in O(contexts).
-      - The phase can take another minute, and can be V(Failed) for a while although all is well.
-    type: bool
-    default: false
-  wait_sleep:
-    description: Seconds between two checks.
-    type: float
-    default: 2.0
-  operator_namespace:
-    description: Namespace of the operator, which has the record of marked contexts.
-    type: str
-    default: kb-system
-  request_timeout:
-    description: Seconds that one request may take.
-    type: float
-    default: 10.0
 """
 
 EXAMPLES = r"""
@@ -100,32 +73,22 @@ from typing import Any
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._execute import run_module
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._health.members import check_members
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.members import MEMBERS_OPTIONS
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
-
-ARGUMENT_SPEC: dict[str, Any] = {
-    **MEMBERS_OPTIONS,
-    "wait": {"type": "bool", "default": False},
-    "wait_timeout": {"type": "int", "default": 300},
-    "wait_phase": {"type": "bool", "default": False},
-    "wait_sleep": {"type": "float", "default": 2.0},
-    "operator_namespace": {"type": "str", "default": "kb-system"},
-    "request_timeout": {"type": "float", "default": 10.0},
-}
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.checks import MembersSpec
 
 
-def run(module: Module) -> dict[str, Any]:
+def run(module: Module[MembersSpec]) -> dict[str, Any]:
     """Check the members of a database once, or with the option ``wait`` until they form one healthy database.
 
     Returns ``members``, ``problems``, ``phase``, ``unavailable_members``, ``healthy``, and the seconds that it has
     ``waited``. A database that is still not healthy after the timeout is no error.
     """
-    return check_members(module, module.params)
+    return check_members(module, module.spec)
 
 
 def main() -> None:
     """Run this Ansible module in a process of its own, for tasks that cannot run inside ansible-playbook."""
-    run_module(ARGUMENT_SPEC, run)
+    run_module(MembersSpec, run)
 
 
 if __name__ == "__main__":

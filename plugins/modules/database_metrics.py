@@ -16,50 +16,10 @@ description:
   - Creates that PrometheusRule in the control plane too if it has the CRD, for the alert about the operator's tokens.
   - Data planes that are marked as unavailable are skipped. No member is restarted.
 extends_documentation_fragment:
-  - kubeblocks.multicluster._auth
-  - kubeblocks.multicluster._contexts
+  - kubeblocks.multicluster._options.database_metrics
+  - kubeblocks.multicluster._options
   - kubeblocks.multicluster._attributes
   - kubeblocks.multicluster._attributes.writes
-options:
-  enabled:
-    description: If false, all of that is deleted.
-    type: bool
-    default: true
-  databases:
-    description: As namespace/name. Those that do not exist are skipped.
-    type: list
-    elements: str
-    required: true
-  namespaces:
-    description: In which Prometheus looks for databases.
-    type: list
-    elements: str
-    required: true
-  prometheus_namespace:
-    description: NetworkPolicies only let its Pods reach the metrics of etcd and of the exporters.
-    type: str
-    default: monitoring
-  image:
-    description: Of the exporter.
-    type: str
-    required: true
-  labels:
-    description: For the objects of the Prometheus Operator.
-    type: dict
-    default: {}
-  alerts:
-    description: Alerting rules.
-    type: list
-    elements: dict
-    default: []
-  runbook_url:
-    description: The page with a section for each alert.
-    type: str
-    default: ""
-  wait_timeout:
-    description: Seconds to wait for each exporter.
-    type: int
-    default: 300
 """
 
 EXAMPLES = r"""
@@ -94,7 +54,7 @@ from typing import Any
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._cluster_mesh.agents import read_overdue_time
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._cluster_mesh.collect import NAMESPACE
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._contexts import CONTEXTS_OPTION, Contexts
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._contexts import Contexts
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._engines import (
     ENGINES,
     POSTGRESQL,
@@ -126,27 +86,15 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblock
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.marks import connect_unmarked
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules import prometheus
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.tls import read_expiry
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import AUTH_OPTIONS, Module
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.exporter import list_exporters
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.checks import MetricsSpec
 
-ARGUMENT_SPEC: dict[str, Any] = {
-    **AUTH_OPTIONS,
-    "contexts": CONTEXTS_OPTION,
-    "enabled": {"type": "bool", "default": True},
-    "databases": {"type": "list", "elements": "str", "required": True},
-    "namespaces": {"type": "list", "elements": "str", "required": True},
-    "prometheus_namespace": {"type": "str", "default": "monitoring"},
-    "image": {"type": "str", "required": True},
-    "labels": {"type": "dict", "default": {}},
-    "alerts": {"type": "list", "elements": "dict", "default": []},
-    "runbook_url": {"type": "str", "default": ""},
-    "wait_timeout": {"type": "int", "default": 300},
-}
 _SOURCES = [source for engine in ENGINES for source in engine.metrics]
 Body = dict[str, Any]
 
 
-def run(module: Module) -> dict[str, Any]:
+def run(module: Module[MetricsSpec]) -> dict[str, Any]:
     """Write the exporters, NetworkPolicies and Prometheus objects to each data plane that is not marked.
 
     The control plane gets the rules too. If the option ``enabled`` is false, these objects are deleted instead. Returns
@@ -154,42 +102,42 @@ def run(module: Module) -> dict[str, Any]:
     planes that lack the CRDs of the Prometheus Operator. Raises ModuleError if an object belongs to somebody else, or
     if an exporter does not start.
     """
-    params, control, clients = module.params, module.client(), connect_unmarked(module)
-    if params["enabled"]:
+    spec, control, clients = module.spec, module.client(), connect_unmarked(module)
+    if spec.enabled:
         control.line.require(control.context, lines.METRICS)
-    clusters = {key: each for key, each in list_clusters(control).items() if key in params["databases"]}
-    overdue = _read_overdue_times(module, clients) if params["enabled"] else {}
-    rules = prometheus.make_rules(params["alerts"], params["runbook_url"], overdue)
-    rule_object = prometheus.make_rule_object(params["operator_namespace"], rules, params["labels"])
-    monitors = prometheus.make_monitors(params["operator_namespace"], _SOURCES, params["namespaces"], params["labels"])
+    clusters = {key: each for key, each in list_clusters(control).items() if key in spec.databases}
+    overdue = _read_overdue_times(module, clients) if spec.enabled else {}
+    rules = prometheus.make_rules(spec.alerts, spec.runbook_url, overdue)
+    rule_object = prometheus.make_rule_object(spec.operator_namespace, rules, spec.labels)
+    monitors = prometheus.make_monitors(spec.operator_namespace, _SOURCES, spec.namespaces, spec.labels)
     of_operator = [*monitors, rule_object]
     lacking = [name for name, client in clients.items() if not _has_operator(client, of_operator)]
-    exporters = {name: _list_exporters(name, clusters, params["image"]) for name in clients}
-    plan, steps = _plan_writes if params["enabled"] else _plan_removals, Writes()
+    exporters = {name: _list_exporters(name, clusters, spec.image) for name in clients}
+    plan, steps = _plan_writes if spec.enabled else _plan_removals, Writes()
     for name, client in clients.items():
-        bodies = _list_policies(name, clusters, params["prometheus_namespace"]) + exporters[name]
+        bodies = _list_policies(name, clusters, spec.prometheus_namespace) + exporters[name]
         steps += [(client, step) for step in plan(client, bodies + ([] if name in lacking else of_operator))]
     if _has_operator(control, [rule_object]):
         steps += [(control, step) for step in plan(control, [rule_object])]
     if not module.check_mode:
         write_steps(steps)
-        for name, bodies in exporters.items() if params["enabled"] else ():
+        for name, bodies in exporters.items() if spec.enabled else ():
             for body in bodies:
-                await_deployment(clients[name], body, params["wait_timeout"], module.display)
-    files = {"rules": rules, "scrape": prometheus.make_scrape_configs(_SOURCES, params["namespaces"])}
+                await_deployment(clients[name], body, spec.wait_timeout, module.display)
+    files = {"rules": rules, "scrape": prometheus.make_scrape_configs(_SOURCES, spec.namespaces)}
     return summarize_steps([step for _client, step in steps]) | {"files": files, "without_operator": lacking}
 
 
-def _read_overdue_times(module: Module, clients: Mapping[str, Client]) -> dict[str, float]:
+def _read_overdue_times(module: Module[MetricsSpec], clients: Mapping[str, Client]) -> dict[str, float]:
     """Return when certificates have a quarter of their life left, for each database and for the mesh.
 
     The times are in seconds since the epoch, or 0 without such a certificate. All databases in the option
     ``namespaces`` count, so that a run for one of them keeps the alerts of the others.
     """
-    control, contexts = module.client(), Contexts(module.params)
-    databases = [each for each in list_databases(control).supported if each.namespace in module.params["namespaces"]]
+    control, contexts = module.client(), Contexts(module.spec)
+    databases = [each for each in list_databases(control).supported if each.namespace in module.spec.namespaces]
     times = {each.key: read_expiry(control, each).get("overdue", 0) for each in databases}
-    meshed = [client for client in (control, *clients.values()) if contexts[client.context].get("mesh")]
+    meshed = [client for client in (control, *clients.values()) if contexts[client.context].mesh]
     of_mesh = [read_overdue_time(client, NAMESPACE) for client in meshed]
     return times | {"the mesh": min(filter(None, of_mesh), default=0)}
 
@@ -249,7 +197,7 @@ def _plan_removals(client: Client, bodies: Sequence[Body]) -> Sequence[Change | 
 
 def main() -> None:
     """Run this Ansible module in a process of its own, for tasks that cannot run inside ansible-playbook."""
-    run_module(ARGUMENT_SPEC, run)
+    run_module(MetricsSpec, run)
 
 
 if __name__ == "__main__":

@@ -27,49 +27,10 @@ description:
     them only once. If most clusters do not have one, the message shows it, and V(repair.copy=ID) for O(accept).
   - Members in contexts that are marked as unavailable are left out, except those in O(marked).
 extends_documentation_fragment:
-  - kubeblocks.multicluster._auth
-  - kubeblocks.multicluster._contexts
-  - kubeblocks.multicluster._database
-  - kubeblocks.multicluster._database.credentials
-  - kubeblocks.multicluster._lease
+  - kubeblocks.multicluster._options.database_repair
+  - kubeblocks.multicluster._options
   - kubeblocks.multicluster._attributes
   - kubeblocks.multicluster._attributes.writes
-options:
-  marked:
-    description: Marked contexts that respond again, and whose members are repaired too. C(failback) asks for this if a
-      member has lost its disk.
-    type: list
-    elements: str
-    default: []
-  new_volumes:
-    description:
-      - Members whose volume is deleted and created again, one after the other, if the others have all data.
-      - A member that works keeps its volume, unless it is smaller than O(storage).
-    type: list
-    elements: str
-    default: []
-  storage: {description: Size of new volumes. By default as before., type: str, default: ""}
-  compact:
-    description: Compact and defragment the database even if it is not full. Each run with this option changes something.
-    type: bool
-    default: false
-  cluster_id:
-    description:
-      - Cluster ID (hexadecimal) of the etcd to keep, if the members belong to several.
-      - The data of the others is renamed, and stays in their volumes.
-    type: str
-    default: ""
-  wait_timeout:
-    description:
-      - Seconds to wait for each step. In marked contexts, Kubernetes may pause for five minutes before it starts a member
-        again.
-      - A large database may need more time until a new member has caught up.
-    type: int
-    default: 900
-  operator_release:
-    description: Name of the operator's Helm release.
-    type: str
-    default: kubeblocks
 """
 
 EXAMPLES = r"""
@@ -104,38 +65,24 @@ from typing import Any
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._engines import get_engine, read_database
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._execute import run_module
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.lines import REPAIR
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.members import DATABASE_OPTIONS
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import AUTH_OPTIONS, Module
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._run_lock import LEASE_OPTIONS
-
-ARGUMENT_SPEC: dict[str, Any] = {
-    **AUTH_OPTIONS,
-    **DATABASE_OPTIONS,
-    **LEASE_OPTIONS,
-    "marked": {"type": "list", "elements": "str", "default": []},
-    "new_volumes": {"type": "list", "elements": "str", "default": []},
-    "storage": {"type": "str", "default": ""},
-    "compact": {"type": "bool", "default": False},
-    "cluster_id": {"type": "str", "default": ""},
-    "wait_timeout": {"type": "int", "default": 900},
-    "operator_release": {"type": "str", "default": "kubeblocks"},
-}
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.operations import RepairSpec
 
 
-def run(module: Module) -> dict[str, Any]:
+def run(module: Module[RepairSpec]) -> dict[str, Any]:
     """Let the engine of a database repair all members that can be repaired.
 
     Returns the engine's result with ``steps``, ``left_out`` and ``table``. Raises ModuleError with the members that
     cannot be repaired, or if the engine or the release series of KubeBlocks does not support a repair.
     """
-    database = read_database(module.client(), module.params)
+    database = read_database(module.client(), module.spec)
     database.line.require(database.key, REPAIR)
     return get_engine(database.definition).repair(module, database)
 
 
 def main() -> None:
     """Run this Ansible module in a process of its own, for tasks that cannot run inside ansible-playbook."""
-    run_module(ARGUMENT_SPEC, run)
+    run_module(RepairSpec, run)
 
 
 if __name__ == "__main__":

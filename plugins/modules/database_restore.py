@@ -23,37 +23,10 @@ description:
     that clients that watch keys notice that they have to read again.
   - An interrupted run is continued by the next one.
 extends_documentation_fragment:
-  - kubeblocks.multicluster._auth
-  - kubeblocks.multicluster._contexts
-  - kubeblocks.multicluster._database
-  - kubeblocks.multicluster._database.credentials
-  - kubeblocks.multicluster._backup
-  - kubeblocks.multicluster._lease
+  - kubeblocks.multicluster._options.database_restore
+  - kubeblocks.multicluster._options
   - kubeblocks.multicluster._attributes
   - kubeblocks.multicluster._attributes.writes
-options:
-  give_up:
-    description:
-      - The lost members, by the names of their Pods. They must be exactly those that do not respond.
-      - Only name them if they are switched off or disconnected for good. Otherwise they could continue as another etcd.
-      - For a PostgreSQL, the members that respond but cannot start with their data.
-    type: list
-    elements: str
-    default: []
-  wait_timeout:
-    description: Seconds to wait for lost members if O(give_up) is empty.
-    type: int
-    default: 600
-  backup:
-    description: Name of a backup, or V(latest) for the latest backup of this database.
-    type: str
-    default: ""
-  folder:
-    required: false
-  timeout:
-    description: Seconds to copy and restore the data of one member.
-    type: int
-    default: 3600
 """
 
 EXAMPLES = r"""
@@ -97,11 +70,7 @@ summary:
 
 from typing import Any
 
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._backup.backups import (
-    STORE_OPTIONS,
-    list_backups,
-    open_store,
-)
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._backup.backups import list_backups, open_store
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._backup.record import (
     describe_age,
     describe_last_backups,
@@ -124,68 +93,56 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.clie
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ModuleError
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.lines import RESTORE
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.clusters import cluster_path
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.members import DATABASE_OPTIONS
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import AUTH_OPTIONS, Module
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql import alone
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.setup import get_setup
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._report import format_size, format_table
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._run_lock import LEASE_OPTIONS
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.operations import RestoreSpec
 
 _IN_USE = "restore.in_use"
-ARGUMENT_SPEC: dict[str, Any] = {
-    **AUTH_OPTIONS,
-    **DATABASE_OPTIONS,
-    **STORE_OPTIONS,
-    **LEASE_OPTIONS,
-    "folder": {"type": "path"},
-    "give_up": {"type": "list", "elements": "str", "default": []},
-    "wait_timeout": {"type": "int", "default": 600},
-    "backup": {"type": "str", "default": ""},
-    "timeout": {"type": "int", "default": 3600},
-}
 
 
-def run(module: Module) -> dict[str, Any]:
+def run(module: Module[RestoreSpec]) -> dict[str, Any]:
     """Restore the option ``backup`` into a database, or without it continue with the members that are left.
 
     In check mode, with ``folder`` and without ``backup``, the available backups are displayed first. Returns the
     engine's result with ``source``, ``revision``, ``given_up`` and ``summary``, and a ``diff``. Raises ModuleError if
     the options do not fit together, or if the restore is refused.
     """
-    params = module.params
-    if params["backup"] and params["give_up"]:
+    spec = module.spec
+    if spec.backup and spec.give_up:
         raise ModuleError("give_up: cannot be used with backup, because all members get the data of the backup.")
-    if params["backup"] and not params["folder"]:
+    if spec.backup and not spec.folder:
         raise ModuleError("folder: is required with backup. Set it to the folder with the backups.")
     control = module.client()
-    key = f"{params['namespace']}/{params['name']}"
+    key = spec.key
     control.line.require(key, RESTORE)
-    if params["backup"]:
+    if spec.backup:
         _require_unused_origin(module, control, key)
-    elif module.check_mode and params["folder"]:
+    elif module.check_mode and spec.folder:
         _show_backups(module, control)
-    database = read_database(control, params)
+    database = read_database(control, spec)
     dependents = list_dependents(control, key)
     if get_engine(database.definition) is POSTGRESQL:
         result = alone.restore(module, database)
     else:
         result = restore_etcd(module, database, [get_setup(cluster).prefix for cluster in dependents])
-    if dependents and params["backup"] and result["changed"]:
+    if dependents and spec.backup and result["changed"]:
         names = ", ".join(cluster["metadata"]["name"] for cluster in dependents)
         module.warn(f"{key}: the backup also has the parameters that {names} had then. Run site for the present ones.")
     after = {"source": result["source"]} if result["changed"] else {}
     return {**result, "diff": {"before": {}, "after": after}}
 
 
-def _require_unused_origin(module: Module, control: Client, target: str) -> None:
+def _require_unused_origin(module: Module[RestoreSpec], control: Client, target: str) -> None:
     """Raise ModuleError if the backup comes from another etcd than ``target``, and a PostgreSQL uses that etcd.
 
     The PostgreSQL would keep its coordinator, and not move to ``target``. The risk ``restore.in_use`` overrides this.
     The origin is read from the name of the backup.
     """
-    origin = "/".join(module.params["backup"].split("_")[:2])
+    origin = "/".join(module.spec.backup.split("_")[:2])
     users = [cluster["metadata"]["name"] for cluster in list_dependents(control, origin)]
-    if users and origin != target and _IN_USE not in module.params["accept"]:
+    if users and origin != target and _IN_USE not in module.spec.accept:
         finding = Finding(
             _IN_USE,
             origin,
@@ -196,16 +153,16 @@ def _require_unused_origin(module: Module, control: Client, target: str) -> None
         raise ModuleError(f"{target}: not restored, and nothing was changed.\n  {finding}")
 
 
-def _show_backups(module: Module, control: Client) -> None:
+def _show_backups(module: Module[RestoreSpec], control: Client) -> None:
     """Display the usable backups of the database that this user can see, and the last backup that anybody made.
 
     The last backup comes from the record of backups in the control plane. The database may have been deleted.
     """
-    params = module.params
-    database = choose_database(control.get(cluster_path(params["namespace"], params["name"])), params)
+    spec = module.spec
+    database = choose_database(control.get(cluster_path(spec.namespace, spec.name)), spec)
     key = make_database_key(database.namespace, database.name, database.component)
     try:
-        store = open_store(params)
+        store = open_store(spec)
         backups, sizes = list_backups(store, key)
         rows = [(each.name, describe_age(each), format_size(each.size)) for each in backups if is_usable(each, sizes)]
         module.display(
@@ -213,13 +170,13 @@ def _show_backups(module: Module, control: Client) -> None:
         )
     except ModuleError as problem:
         module.warn(str(problem))
-    if note := describe_last_backups(control, params["operator_namespace"]).get(key):
+    if note := describe_last_backups(control, spec.operator_namespace).get(key):
         module.display(note)
 
 
 def main() -> None:
     """Run this Ansible module in a process of its own, for tasks that cannot run inside ansible-playbook."""
-    run_module(ARGUMENT_SPEC, run)
+    run_module(RestoreSpec, run)
 
 
 if __name__ == "__main__":

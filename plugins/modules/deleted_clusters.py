@@ -19,19 +19,10 @@ description:
     a data plane is marked as unavailable.
   - Fails if a data plane does not respond and the Cluster O(name) is still to be created.
 extends_documentation_fragment:
-  - kubeblocks.multicluster._auth
-  - kubeblocks.multicluster._contexts
-  - kubeblocks.multicluster._cluster
-  - kubeblocks.multicluster._database.credentials
-  - kubeblocks.multicluster._lease
+  - kubeblocks.multicluster._options.deleted_clusters
+  - kubeblocks.multicluster._options
   - kubeblocks.multicluster._attributes
   - kubeblocks.multicluster._attributes.writes
-options:
-  kept:
-    description: PostgreSQLs that this run would create again, as namespace/name. What they have left shows that the name was in use.
-    type: list
-    elements: str
-    default: []
 """
 
 EXAMPLES = r"""
@@ -53,7 +44,7 @@ deleted:
 from functools import partial
 from typing import Any
 
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._contexts import CONTEXTS_OPTION, Contexts
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._contexts import Contexts
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._coordinators import delete_remains
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._engines import dismiss_members
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._execute import run_module
@@ -72,13 +63,9 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.erro
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.ownership import make_selector
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.parallel import query_all
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.clusters import (
-    CLUSTER_OPTIONS,
     CLUSTERS,
     cluster_path,
     list_clusters,
-)
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.credentials import (
-    CREDENTIALS_SECRET_OPTION,
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.deletions import await_deletions
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.keepers import (
@@ -89,21 +76,13 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblock
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.members import has_members
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.services import DATABASE_LABEL
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.stubs import delete_stubs
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import AUTH_OPTIONS, Module
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._run_lock import LEASE_OPTIONS
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.etcd import DeletedClustersSpec
 
 _DEADLINE = 60.0
-ARGUMENT_SPEC: dict[str, Any] = {
-    **AUTH_OPTIONS,
-    **CLUSTER_OPTIONS,
-    **LEASE_OPTIONS,
-    "contexts": CONTEXTS_OPTION,
-    "credentials_secret": CREDENTIALS_SECRET_OPTION,
-    "kept": {"type": "list", "elements": "str", "default": []},
-}
 
 
-def run(module: Module) -> dict[str, Any]:
+def run(module: Module[DeletedClustersSpec]) -> dict[str, Any]:
     """Wait for Clusters that are being deleted, and then delete what deleted Clusters have left.
 
     That includes their objects and keepers in the data planes, their stubs, and the remains of each PostgreSQL that is
@@ -111,9 +90,9 @@ def run(module: Module) -> dict[str, Any]:
     the orphans of each context in words. Raises ApiError if an object cannot be deleted, and ModuleError if a data
     plane does not respond while the Cluster of the options does not exist yet.
     """
-    contexts, control = Contexts(module.params), module.client()
+    contexts, control = Contexts(module.spec), module.client()
     # Before the first installation, KubeBlocks' CRDs are missing.
-    if control.get(CLUSTERS) is None or read_unavailable_contexts(control, module.params["operator_namespace"]):
+    if control.get(CLUSTERS) is None or read_unavailable_contexts(control, module.spec.operator_namespace):
         return {"changed": False, "deleted": {}}
     verb = "would delete" if module.check_mode else "delete"
     has_waited = await_deletions(module, dismiss_members)
@@ -125,7 +104,7 @@ def run(module: Module) -> dict[str, Any]:
             delete_orphans(contexts.client(name), orphans, ())
     stubs = _delete_stubs(module, contexts) if control.line.needs_stubs else []
     module.display(*(f"{name}: {verb} {stub}" for name, stub in stubs))
-    others = delete_remains(module, control, lambda name: name not in module.params["kept"])
+    others = delete_remains(module, control, lambda name: name not in module.spec.kept)
     module.display(*(f"{key}: {verb} what else it has left" for key in others))
     deleted = {name: list(map(str, orphans)) for name, orphans in remains.items()}
     return {"changed": bool(has_waited or remains or stubs or others), "deleted": deleted}
@@ -141,21 +120,21 @@ def _delete_keepers(control: Client, client: Client) -> None:
             delete_keeper(client, kept)
 
 
-def _delete_stubs(module: Module, contexts: Contexts) -> list[tuple[str, str]]:
+def _delete_stubs(module: Module[DeletedClustersSpec], contexts: Contexts) -> list[tuple[str, str]]:
     """Delete the stubs of deleted Clusters in all data planes, and return the context and a description of each."""
     existing = list_clusters(module.client())
     delete = partial(delete_stubs, is_deleted=lambda key: key not in existing, dry_run=module.check_mode)
     return [(name, stub) for name in contexts.data for stub in delete(contexts.client(name))]
 
 
-def _read_remains(module: Module, contexts: Contexts) -> dict[str, list[Orphan]]:
+def _read_remains(module: Module[DeletedClustersSpec], contexts: Contexts) -> dict[str, list[Orphan]]:
     """Return the objects that deleted Clusters have left, by data plane.
 
     The result is empty if a data plane does not respond. If the Cluster of the options does not exist then, ModuleError
     is raised instead, because a new database could use what an earlier one of that name has left.
     """
-    params, control = module.params, module.client()
-    key = f"{params['namespace']}/{params['name']}"
+    spec, control = module.spec, module.client()
+    key = spec.key
     workload = f"{key}-etcd"
     # Each deleted Cluster leaves Services. Usually there are none, and one request to each data plane is enough.
     objects, errors = query_all(contexts.data, lambda name: _list_services(contexts.client(name)), _DEADLINE)
@@ -163,7 +142,7 @@ def _read_remains(module: Module, contexts: Contexts) -> dict[str, list[Orphan]]
     if remains:
         objects, errors = query_all(contexts.data, lambda name: _list_objects(contexts.client(name)), _DEADLINE)
         remains = {} if errors else find_remains(objects, read_clusters(control), workload)
-    if errors and control.get(cluster_path(params["namespace"], params["name"])) is None:
+    if errors and control.get(cluster_path(spec.namespace, spec.name)) is None:
         reasons = "; ".join(f"{name}: {get_reason(error)}" for name, error in errors.items())
         raise ModuleError(
             f"{key}: cannot check whether an earlier database of this name has left something: {reasons}. Run again "
@@ -185,7 +164,7 @@ def _list_objects(client: Client) -> list[dict[str, Any]]:
 
 def main() -> None:
     """Run this Ansible module in a process of its own, for tasks that cannot run inside ansible-playbook."""
-    run_module(ARGUMENT_SPEC, run)
+    run_module(DeletedClustersSpec, run)
 
 
 if __name__ == "__main__":

@@ -19,59 +19,10 @@ description:
   - A cluster that does not respond is reported, and does not delay the others.
   - Optionally renders configuration for clients.
 extends_documentation_fragment:
-  - kubeblocks.multicluster._contexts
-  - kubeblocks.multicluster._members
-  - kubeblocks.multicluster._pods
+  - kubeblocks.multicluster._options.endpoints_info
+  - kubeblocks.multicluster._options
   - kubeblocks.multicluster._attributes
   - kubeblocks.multicluster._attributes.info
-options:
-  operator_namespace:
-    description: Namespace of the operator, where short-lived Pods are created.
-    type: str
-    default: kb-system
-  operator_release:
-    description: Name of the operator's Helm release.
-    type: str
-    default: kubeblocks
-  in_cluster:
-    description:
-      - Whether to create short-lived Pods in clusters without a member (V(always)), or to use only running members
-        (V(members)).
-      - Check mode creates no Pods.
-    type: str
-    default: always
-    choices: [always, members]
-  probe_image:
-    description: Image of the short-lived Pods. It needs Bash.
-    type: str
-    default: ""
-  render:
-    description:
-      - What to render. V(env) is for etcdctl or psql, and V(haproxy) is a proxy for an etcd.
-    type: list
-    elements: str
-    default: []
-    choices: [env, haproxy]
-  vantage:
-    description:
-      - The vantage that decides whether an address is reachable. V(host) or a context. Empty for any.
-    type: str
-    default: ""
-  directory:
-    description: Where M(kubeblocks.multicluster.client_certificates) writes its files. What is rendered names them.
-    type: path
-  bind:
-    description: Address on which a rendered proxy listens.
-    type: str
-    default: 127.0.0.1:2379
-  request_timeout:
-    description: Seconds that one request may take.
-    type: float
-    default: 5.0
-  deadline:
-    description: Seconds for reading the Services, and again for testing the addresses.
-    type: float
-    default: 10.0
 """
 
 EXAMPLES = r"""
@@ -162,17 +113,13 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblock
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.clusters import cluster_path
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.context_record import read_record
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.engine import Engine
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.members import (
-    MEMBERS_OPTIONS,
-    read_members,
-)
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.members import read_members
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.operator import (
     get_pod_settings,
     list_operator_deployments,
     read_disabled_contexts,
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.members import select_members
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.pod_settings import POD_OPTIONS
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.services import (
     list_client_services,
     list_local_links,
@@ -180,32 +127,14 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblock
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._report import format_table
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.checks import EndpointsSpec
 
-ARGUMENT_SPEC: dict[str, Any] = {
-    **POD_OPTIONS,
-    **MEMBERS_OPTIONS,
-    "operator_namespace": {"type": "str", "default": "kb-system"},
-    "operator_release": {"type": "str", "default": "kubeblocks"},
-    "in_cluster": {"type": "str", "default": "always", "choices": ["always", "members"]},
-    "probe_image": {"type": "str", "default": ""},
-    "render": {
-        "type": "list",
-        "elements": "str",
-        "default": [],
-        "choices": ["env", "haproxy"],
-    },
-    "vantage": {"type": "str", "default": ""},
-    "directory": {"type": "path"},
-    "bind": {"type": "str", "default": "127.0.0.1:2379"},
-    "request_timeout": {"type": "float", "default": 5.0},
-    "deadline": {"type": "float", "default": 10.0},
-}
 _HEADER = ("CONTEXT", "MEMBER", "LEADER", "ADDRESS", "KIND", "REACHED FROM", "PROTOCOL")
 _PLUGIN_SECONDS = 10.0
 ClusterFacts = dict[str, dict[str, Any]]
 
 
-def run(module: Module) -> dict[str, Any]:
+def run(module: Module[EndpointsSpec]) -> dict[str, Any]:
     """Find the addresses of a database's members, test each from every vantage, and display them as a table.
 
     The tests can create temporary Pods. The control plane may be down: the Cluster then comes from its copies in the
@@ -213,19 +142,19 @@ def run(module: Module) -> dict[str, Any]:
     ``render`` asks for. Raises ModuleError if that configuration would lead nowhere or lack addresses, so that clients
     keep what they have.
     """
-    params = module.params
-    contexts = Contexts(params)
-    clusters = _query_clusters(contexts, params)
+    spec = module.spec
+    contexts = Contexts(spec)
+    clusters = _query_clusters(contexts, spec)
     control_plane = clusters.get(contexts.control, {})
     data_planes = {context: clusters[context] for context in contexts.data}
-    cluster = control_plane.get("cluster") or find_copied_cluster(contexts, params["namespace"], params["name"])
-    database = choose_database(cluster, params)
+    cluster = control_plane.get("cluster") or find_copied_cluster(contexts, spec.namespace, spec.name)
+    database = choose_database(cluster, spec)
     engine = get_engine(database.definition)
     marked = [context for context in control_plane.get("marked", []) if context in data_planes]
     for entry in data_planes.values():  # a Pod that is no member could report wrong addresses
         entry.update(entry.get("by_engine", {}).get(engine, {}))
         entry["samples"] = select_members(database, entry.get("samples", []))[0]
-    _complete_member_list(contexts, data_planes, params, engine)
+    _complete_member_list(contexts, data_planes, spec, engine)
     members = rules.collect_members(database, data_planes, engine.client_port)
     vantages, protocols = probe_addresses(
         module, contexts, clusters, [member for member in members if member["context"] not in marked]
@@ -252,16 +181,16 @@ def run(module: Module) -> dict[str, Any]:
     module.display(
         *result["table"] + _describe_commits(result["commits"]) + _list_skipped_vantages(vantages) + problems
     )
-    endpoints = rules.select_endpoints(sorted_members, params["vantage"])
+    endpoints = rules.select_endpoints(sorted_members, spec.vantage)
     # The control plane has no addresses of members, so it may be down.
     is_reached = any(each["reached"] for each in endpoints)
     unanswered = [name for name in late if data_planes[name]["error"] or not is_reached]
     if engine.shown_format and endpoints:
-        module.display(*engine.formats[engine.shown_format](endpoints, make_render_settings(params)).splitlines())
-    return result | {"rendered": render_formats(engine, params, endpoints, result, unanswered)}
+        module.display(*engine.formats[engine.shown_format](endpoints, make_render_settings(spec)).splitlines())
+    return result | {"rendered": render_formats(engine, spec, endpoints, result, unanswered)}
 
 
-def _query_clusters(contexts: Contexts, params: Mapping[str, Any]) -> ClusterFacts:
+def _query_clusters(contexts: Contexts, spec: EndpointsSpec) -> ClusterFacts:
     """Read the control plane and all data planes in parallel, and return the facts of each context.
 
     A context that fails or misses the deadline only has the key ``error``, with the reason.
@@ -272,27 +201,27 @@ def _query_clusters(contexts: Contexts, params: Mapping[str, Any]) -> ClusterFac
     query_all(without, lambda context: clients[context].token, _PLUGIN_SECONDS)
 
     def query(context: str) -> dict[str, Any]:
-        read_plane = _read_control_plane if contexts[context]["plane"] == "control" else _read_data_plane
-        return read_plane(clients.get(context) or contexts.client(context), params)
+        read_plane = _read_control_plane if contexts[context].plane == "control" else _read_data_plane
+        return read_plane(clients.get(context) or contexts.client(context), spec)
 
-    answers, problems = query_all(contexts, query, params["deadline"])
+    answers, problems = query_all(contexts, query, spec.deadline)
     failed = {context: {"error": get_probe_reason(problem)} for context, problem in problems.items()}
     return {context: {**answers, **failed}[context] for context in contexts}
 
 
-def _read_control_plane(client: Client, params: Mapping[str, Any]) -> dict[str, Any]:
+def _read_control_plane(client: Client, spec: EndpointsSpec) -> dict[str, Any]:
     """Return what the control plane knows: the database's Cluster, the marks and the record of contexts.
 
     The facts also have its identity as ``uid``, and the settings of the operator's Pods as ``operator_pod``.
     """
-    record = read_record(client, params["operator_namespace"]) or {}
-    operator_pod = get_pod_settings(list_operator_deployments(client, params["operator_namespace"]))
+    record = read_record(client, spec.operator_namespace) or {}
+    operator_pod = get_pod_settings(list_operator_deployments(client, spec.operator_namespace))
     facts = {"error": "", "uid": read_cluster_uid(client), "record": record, "operator_pod": operator_pod}
-    marked = read_disabled_contexts(client, params["operator_namespace"], params["operator_release"])
-    return facts | {"marked": marked, "cluster": client.get(cluster_path(params["namespace"], params["name"]))}
+    marked = read_disabled_contexts(client, spec.operator_namespace, spec.operator_release)
+    return facts | {"marked": marked, "cluster": client.get(cluster_path(spec.namespace, spec.name))}
 
 
-def _read_data_plane(client: Client, params: Mapping[str, Any]) -> dict[str, Any]:
+def _read_data_plane(client: Client, spec: EndpointsSpec) -> dict[str, Any]:
     """Return the identity of a data plane, and the Services and member samples that the database has there.
 
     The engine is not known yet, so ``by_engine`` has an entry for each engine: the Services for clients as ``own``, the
@@ -305,15 +234,15 @@ def _read_data_plane(client: Client, params: Mapping[str, Any]) -> dict[str, Any
             "own": list(list_client_services(client, database).values()),
             "peers": list_peer_services(client, database, engine.peer_port)
             or list_local_links(client, database, engine.peer_port),
-            "samples": read_members(client, database, engine.name, engine.read_member, params["deadline"] / 4),
+            "samples": read_members(client, database, engine.name, engine.read_member, spec.deadline / 4),
         }
-        for engine, database in guess_databases(params).items()
+        for engine, database in guess_databases(spec).items()
     }
     return {"error": "", "uid": uid, "by_engine": by_engine}
 
 
 def _complete_member_list(
-    contexts: Contexts, data_planes: Mapping[str, dict[str, Any]], params: Mapping[str, Any], engine: Engine
+    contexts: Contexts, data_planes: Mapping[str, dict[str, Any]], spec: EndpointsSpec, engine: Engine
 ) -> None:
     """Ask the first member that responds for the member list, if the leader has not returned one.
 
@@ -332,7 +261,7 @@ def _complete_member_list(
         return
     context, pod = answering[0]
     data_planes[context]["member_list"] = read_member_list(
-        contexts.client(context), params["namespace"], pod, params["deadline"] / 4
+        contexts.client(context), spec.namespace, pod, spec.deadline / 4
     )
 
 
@@ -399,7 +328,7 @@ def _format_address(
 
 def main() -> None:
     """Run this Ansible module in a process of its own, for tasks that cannot run inside ansible-playbook."""
-    run_module(ARGUMENT_SPEC, run)
+    run_module(EndpointsSpec, run)
 
 
 if __name__ == "__main__":

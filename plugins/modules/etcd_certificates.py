@@ -15,17 +15,10 @@ description:
   - If the certificate of the members lacks the address of a load balancer or node, they get a new one, without a restart.
   - Does nothing for an etcd without TLS.
 extends_documentation_fragment:
-  - kubeblocks.multicluster._auth
-  - kubeblocks.multicluster._contexts
-  - kubeblocks.multicluster._cluster
-  - kubeblocks.multicluster._lease
+  - kubeblocks.multicluster._options.etcd_certificates
+  - kubeblocks.multicluster._options
   - kubeblocks.multicluster._attributes
   - kubeblocks.multicluster._attributes.writes
-options:
-  wait_timeout:
-    description: Seconds until the members have it.
-    type: int
-    default: 300
 """
 
 EXAMPLES = r"""
@@ -46,24 +39,14 @@ objects:
 
 from typing import Any
 
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._contexts import CONTEXTS_OPTION
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._engines import list_tls_copies
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.tls import update_certificates
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._execute import run_module
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.clusters import CLUSTER_OPTIONS
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import AUTH_OPTIONS, Module
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._run_lock import LEASE_OPTIONS
-
-ARGUMENT_SPEC: dict[str, Any] = {
-    **AUTH_OPTIONS,
-    **CLUSTER_OPTIONS,
-    **LEASE_OPTIONS,
-    "contexts": CONTEXTS_OPTION,
-    "wait_timeout": {"type": "int", "default": 300},
-}
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.etcd import CertificatesSpec
 
 
-def run(module: Module) -> dict[str, Any]:
+def run(module: Module[CertificatesSpec]) -> dict[str, Any]:
     """Give the members of an etcd a new certificate if theirs is outdated, for example if it lacks an address.
 
     Returns ``changed``, and with TLS the ``objects`` that were written. Nothing is done if the etcd does not exist or
@@ -74,7 +57,7 @@ def run(module: Module) -> dict[str, Any]:
 
 def main() -> None:
     """Run this Ansible module in a process of its own, for tasks that cannot run inside ansible-playbook."""
-    run_module(ARGUMENT_SPEC, run)
+    run_module(CertificatesSpec, run)
 
 
 if __name__ == "__main__":

@@ -33,133 +33,10 @@ description:
     KubeBlocks' agent may be open, until the id in the message is accepted.
   - Saves a copy of the Cluster in each data plane with members, for M(kubeblocks.multicluster.cluster_takeover).
 extends_documentation_fragment:
-  - kubeblocks.multicluster._auth
-  - kubeblocks.multicluster._contexts
-  - kubeblocks.multicluster._database.credentials
-  - kubeblocks.multicluster._lease
-  - kubeblocks.multicluster._pods
+  - kubeblocks.multicluster._options.etcd_cluster
+  - kubeblocks.multicluster._options
   - kubeblocks.multicluster._attributes
   - kubeblocks.multicluster._attributes.writes
-options:
-  namespace:
-    description: Namespace of the Cluster. It must exist in every context.
-    type: str
-    required: true
-  name:
-    description: Name of the Cluster.
-    type: str
-    required: true
-  placement:
-    description:
-      - Contexts of the members. Member N runs in entry N modulo the length of the list.
-      - By default an existing Cluster keeps its placement, and a new one uses all data planes of O(contexts).
-    type: list
-    elements: str
-    default: []
-  contexts:
-    required: false
-    default: []
-  replicas:
-    description: Number of members.
-    type: int
-    default: 3
-  version:
-    description: Version of etcd. Empty for the default of the definition.
-    type: str
-    default: ""
-  definition:
-    description: Name of the ComponentDefinition, or a prefix of it.
-    type: str
-    default: etcd-3
-  storage:
-    description: Size of a member's volume. A new etcd needs 1.5Gi or more.
-    type: str
-    default: 2Gi
-  storage_class:
-    description: StorageClass of the volumes. Empty for the default of each cluster.
-    type: str
-    default: ""
-  resources:
-    description: Requests and limits of a member, as in a Pod.
-    type: dict
-    default: {}
-  termination_policy:
-    description: What the operator does to the volumes when the Cluster is deleted.
-    type: str
-    default: Delete
-    choices: [DoNotTerminate, Delete, WipeOut]
-  tls:
-    description: Whether members and clients must use TLS, and show certificates. It cannot be changed for an existing Cluster.
-    type: bool
-    default: true
-  tls_names:
-    description: More host names and addresses for the certificate of the members.
-    type: list
-    elements: str
-    default: []
-  peer_exposure:
-    description:
-      - How the members reach each other across clusters.
-      - V(mesh) uses global Services of a mesh, V(load_balancer) a load balancer for each member. It cannot be changed
-        for an existing Cluster.
-    type: str
-    default: mesh
-    choices: [mesh, load_balancer]
-  peer_clouds:
-    description:
-      - Clouds whose annotations the load balancers get. Use several for clusters in different clouds; each cloud
-        ignores the others' annotations.
-      - Leave it empty if the load balancers need no annotations, as with MetalLB.
-    type: list
-    elements: str
-    default: []
-    choices: [ack, vke, aws, gke, aks]
-  peer_scope:
-    description: Whether the load balancers get internal or public addresses.
-    type: str
-    default: internal
-    choices: [internal, internet]
-  peer_annotations:
-    description:
-      - Additional annotations of the members' peer Services.
-      - By default peers in a mesh get C(service.cilium.io/global).
-    type: dict
-  accept:
-    description: Ids of findings to accept, such as V(exposure.plain_internet).
-    type: list
-    elements: str
-    default: []
-  heartbeat_interval:
-    description: In milliseconds. V(0) chooses it by the distance.
-    type: int
-    default: 0
-  election_timeout:
-    description: In milliseconds, at least five times O(heartbeat_interval). V(0) uses ten times as much.
-    type: int
-    default: 0
-  quota:
-    description:
-      - Size of the database, such as V(4Gi), at which etcd refuses writes. V(0) is etcd's default of 2 GiB.
-      - Empty to keep the present one.
-    type: str
-    default: ""
-  retention:
-    description:
-      - How long old versions of keys are kept, in hours or as V(30m). Empty to keep the present one.
-    type: str
-    default: ""
-  wait_timeout:
-    description: Seconds for each step, such as until a member works again.
-    type: int
-    default: 300
-  probe_image:
-    description: Image of the temporary Pod that checks the ports. It needs Bash 5.
-    type: str
-    default: docker.io/apecloud/bash-busybox:1.37.0-musl-curl
-  operator_release:
-    description: Name of the operator's Helm release.
-    type: str
-    default: kubeblocks
 """
 
 EXAMPLES = r"""
@@ -247,60 +124,19 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._health.me
     read_members_state,
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ModuleError
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.exposure import (
-    CLOUDS,
-    INTERNAL,
-    MESH,
-    PEER_EXPOSURES,
-    SCOPES,
-)
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.cluster_copies import (
     save_copies,
 )
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.credentials import (
-    CREDENTIALS_SECRET_OPTION,
-)
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.marks import connect_unmarked
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.pod_settings import POD_OPTIONS
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import AUTH_OPTIONS, Module, join_results
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._run_lock import LEASE_OPTIONS
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module, join_results
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.checks import MembersSpec
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.etcd import EtcdSpec
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.option import derive
 
-_SETTINGS: dict[str, Any] = {
-    "heartbeat_interval": {"type": "int", "default": 0},
-    "election_timeout": {"type": "int", "default": 0},
-    "quota": {"type": "str", "default": ""},
-    "retention": {"type": "str", "default": ""},
-}
-_WAIT = {"component": "etcd", "wait": True, "wait_phase": True, "wait_sleep": 2.0}
-ARGUMENT_SPEC: dict[str, Any] = {
-    **POD_OPTIONS,
-    **AUTH_OPTIONS,
-    **LEASE_OPTIONS,
-    **_SETTINGS,
-    "namespace": {"type": "str", "required": True},
-    "name": {"type": "str", "required": True},
-    "placement": {"type": "list", "elements": "str", "default": []},
-    "replicas": {"type": "int", "default": 3},
-    "version": {"type": "str", "default": ""},
-    "definition": {"type": "str", "default": "etcd-3"},
-    "storage": {"type": "str", "default": "2Gi"},
-    "storage_class": {"type": "str", "default": ""},
-    "resources": {"type": "dict", "default": {}},
-    "termination_policy": {"type": "str", "default": "Delete", "choices": ["DoNotTerminate", "Delete", "WipeOut"]},
-    "tls": {"type": "bool", "default": True},
-    "tls_names": {"type": "list", "elements": "str", "default": []},
-    "peer_exposure": {"type": "str", "default": MESH, "choices": list(PEER_EXPOSURES)},
-    "peer_clouds": {"type": "list", "elements": "str", "default": [], "choices": list(CLOUDS)},
-    "peer_scope": {"type": "str", "default": INTERNAL, "choices": list(SCOPES)},
-    "peer_annotations": {"type": "dict"},
-    "wait_timeout": {"type": "int", "default": 300},
-    "probe_image": {"type": "str", "default": "docker.io/apecloud/bash-busybox:1.37.0-musl-curl"},
-    "credentials_secret": CREDENTIALS_SECRET_OPTION,
-    "operator_release": {"type": "str", "default": "kubeblocks"},
-}
+_SETTINGS = ("heartbeat_interval", "election_timeout", "quota", "retention")
 
 
-def run(module: Module) -> dict[str, Any]:
+def run(module: Module[EtcdSpec]) -> dict[str, Any]:
     """Create or update the Cluster of an etcd, and wait until its members work.
 
     The steps are the role labels, the version, the Cluster, the certificates, the member list, the settings, the copies
@@ -311,36 +147,36 @@ def run(module: Module) -> dict[str, Any]:
     Returns the joined results of the steps, as RETURN describes them. Raises ModuleError if a change is refused, or if
     the etcd does not work in time.
     """
-    params = module.params
-    key = f"{params['namespace']}/{params['name']}"
+    spec = module.spec
+    key = spec.key
     require_features(module)
     require_requested_tls(module)
     sign = partial(create_certificates, module, list_tls_copies)
-    if not params["contexts"]:
-        if requested := [option for option in _SETTINGS if params[option]]:
+    if not spec.contexts:
+        if requested := [option for option in _SETTINGS if getattr(spec, option)]:
             raise ModuleError(f"{key}: cannot set {', '.join(requested)}: the members are unknown. Set contexts.")
         return apply_cluster(module, sign)
-    if params["version"]:
-        require_usable_version(module.client(), key, params["version"])
-    before = read_members_state(params | _WAIT)
+    if spec.version:
+        require_usable_version(module.client(), key, spec.version)
+    before = read_members_state(_make_members_spec(spec))
     applied = join_results(_correct_role_labels(module, before), update_version(module), apply_cluster(module, sign))
     applied = join_results(update_certificates(module, list_tls_copies), applied)
     applied = _await_members(module, key, applied, before)
-    return join_results(applied, apply_settings(module), save_copies(module), require_closed_ports(module))
+    return join_results(applied, apply_settings(module), save_copies(module, module.spec), require_closed_ports(module))
 
 
-def _correct_role_labels(module: Module, state: MembersState) -> dict[str, Any]:
+def _correct_role_labels(module: Module[EtcdSpec], state: MembersState) -> dict[str, Any]:
     """Correct the role labels that are wrong in this state of the members, and return ``changed``.
 
     The phase of the Cluster says nothing about them, because an operator that misses labels does not update it either.
     """
     if not any(choose_new_role_label(sample) for sample in state.samples):
         return {"changed": False}
-    databases = read_named_databases(module.client(), [f"{module.params['namespace']}/{module.params['name']}"])
+    databases = read_named_databases(module.client(), [module.spec.key])
     return {"changed": update_role_labels(module, connect_unmarked(module), databases)}
 
 
-def _await_members(module: Module, key: str, applied: dict[str, Any], before: MembersState) -> dict[str, Any]:
+def _await_members(module: Module[EtcdSpec], key: str, applied: dict[str, Any], before: MembersState) -> dict[str, Any]:
     """Write moved peer addresses into the member list, and wait until all members of the etcd work.
 
     ``before`` is the state of the members at the start of the run. If nothing was changed, they are not asked again.
@@ -350,11 +186,11 @@ def _await_members(module: Module, key: str, applied: dict[str, Any], before: Me
     """
     moved = update_peer_urls(module)
     is_changed = applied["changed"] or bool(moved and moved["changed"])
-    members = check_members(module, module.params | _WAIT, None if is_changed else before)
+    members = check_members(module, _make_members_spec(module.spec), None if is_changed else before)
     if moved is None:  # etcd had no quorum, and may have got one during that wait
         moved = update_peer_urls(module)
         if moved and moved["changed"]:
-            members = check_members(module, module.params | _WAIT)
+            members = check_members(module, _make_members_spec(module.spec))
     applied = join_results(moved or {"changed": False}, applied)
     if not (members["healthy"] or module.check_mode):
         for_addresses = " If most of its load balancers have new addresses, give them the old ones back."
@@ -367,9 +203,14 @@ def _await_members(module: Module, key: str, applied: dict[str, Any], before: Me
     return applied
 
 
+def _make_members_spec(spec: EtcdSpec) -> MembersSpec:
+    """Return the options with which the members of this etcd are read, and awaited together with their Cluster."""
+    return derive(MembersSpec, spec, wait=True, wait_phase=True, wait_sleep=2.0)
+
+
 def main() -> None:
     """Run this Ansible module in a process of its own, for tasks that cannot run inside ansible-playbook."""
-    run_module(ARGUMENT_SPEC, run)
+    run_module(EtcdSpec, run)
 
 
 if __name__ == "__main__":

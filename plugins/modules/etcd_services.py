@@ -20,73 +20,10 @@ description:
   - If this context has several members, creates a PodDisruptionBudget, so that they are drained one at a time.
   - Waits until every load balancer has an address, and reports why one has none.
 extends_documentation_fragment:
-  - kubeblocks.multicluster._auth
-  - kubeblocks.multicluster._contexts
+  - kubeblocks.multicluster._options.etcd_services
+  - kubeblocks.multicluster._options
   - kubeblocks.multicluster._attributes
   - kubeblocks.multicluster._attributes.writes
-options:
-  namespace:
-    description: Namespace of the Cluster.
-    type: str
-    required: true
-  name:
-    description: Name of the Cluster.
-    type: str
-    required: true
-  component:
-    description: Name of the component that holds the members.
-    type: str
-    default: etcd
-  exposure:
-    description:
-      - How clients connect. V(none) creates no Service, V(node_port) opens a port on every node, V(load_balancer)
-        creates a load balancer for each member, V(mesh) uses global Services of a mesh.
-    type: str
-    default: none
-    choices: [none, node_port, load_balancer, mesh]
-  clouds:
-    description:
-      - Clouds whose annotations the load balancers get. Leave it empty if they need none, as with MetalLB.
-    type: list
-    elements: str
-    default: []
-    choices: [ack, vke, aws, gke, aks]
-  scope:
-    description: Whether load balancers get internal or public addresses.
-    type: str
-    default: internal
-    choices: [internal, internet]
-  annotations:
-    description: Additional annotations of load balancers.
-    type: dict
-    default: {}
-  load_balancer_class:
-    description: Load balancer class. Empty for the default of the cluster.
-    type: str
-    default: ""
-  peer_scope:
-    description: Whether load balancers of peers have internal or public addresses.
-    type: str
-    default: internal
-    choices: [internal, internet]
-  accept:
-    description:
-      - Ids of findings to accept, such as V(exposure.plain_internet) and V(exposure.client_port_internet).
-    type: list
-    elements: str
-    default: []
-  wait:
-    description: Whether to wait for addresses of load balancers.
-    type: bool
-    default: true
-  wait_timeout:
-    description: Seconds to wait for them.
-    type: int
-    default: 120
-  wait_sleep:
-    description: Seconds between two checks.
-    type: float
-    default: 1.0
 """
 
 EXAMPLES = r"""
@@ -117,19 +54,14 @@ objects:
 from collections.abc import Mapping
 from typing import Any
 
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._contexts import CONTEXTS_OPTION, Contexts
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._contexts import Contexts
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.rules import services as rules
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.rules.cluster_object import has_tls
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._execute import run_module
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.client import Client
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ModuleError
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.exposure import (
-    CLIENT_EXPOSURES,
     CLIENT_PORT_ON_INTERNET,
-    CLOUDS,
-    INTERNAL,
-    NONE,
-    SCOPES,
     is_on_internet,
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.objects import (
@@ -156,37 +88,20 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblock
     get_member_name,
     list_peer_services,
 )
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import AUTH_OPTIONS, Module
-
-ARGUMENT_SPEC: dict[str, Any] = {
-    **AUTH_OPTIONS,
-    "contexts": CONTEXTS_OPTION,
-    "namespace": {"type": "str", "required": True},
-    "name": {"type": "str", "required": True},
-    "component": {"type": "str", "default": "etcd"},
-    "exposure": {"type": "str", "default": NONE, "choices": list(CLIENT_EXPOSURES)},
-    "clouds": {"type": "list", "elements": "str", "default": [], "choices": list(CLOUDS)},
-    "scope": {"type": "str", "default": INTERNAL, "choices": list(SCOPES)},
-    "annotations": {"type": "dict", "default": {}},
-    "load_balancer_class": {"type": "str", "default": ""},
-    "peer_scope": {"type": "str", "default": INTERNAL, "choices": list(SCOPES)},
-    "accept": {"type": "list", "elements": "str", "default": []},
-    "wait": {"type": "bool", "default": True},
-    "wait_timeout": {"type": "int", "default": 120},
-    "wait_sleep": {"type": "float", "default": 1.0},
-}
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.etcd import ServicesSpec
 
 
-def run(module: Module) -> dict[str, Any]:
+def run(module: Module[ServicesSpec]) -> dict[str, Any]:
     """Update the Services for an etcd's clients in the task's data plane, and wait until each has its address.
 
     This also deletes client Services that are no longer needed, opens the client port on the peer Services, and writes
     a PodDisruptionBudget if the data plane has several members. Returns ``changed`` and ``objects``. Raises ModuleError
     if the exposure is refused, or if a load balancer gets no address in time.
     """
-    params, client = module.params, module.client()
-    database, is_secure = read_database(params)
-    exposure = make_exposure(params, several=len(database.members_in(client.context)) > 1, has_tls=is_secure)
+    spec, client = module.spec, module.client()
+    database, is_secure = read_database(spec)
+    exposure = make_exposure(spec, several=len(database.members_in(client.context)) > 1, has_tls=is_secure)
     desired = rules.make_client_services(database, client.context, exposure)
     more = _plan_peer_changes(module, client, database) + _plan_budget(client, database)
     return apply_client_services(module, client, database, desired, more)
@@ -218,36 +133,36 @@ def _plan_budget(client: Client, database: Database) -> list[Change]:
     return plan_changes([client.get(object_path(body))], [body])
 
 
-def read_database(params: Mapping[str, Any]) -> tuple[Database, bool]:
+def read_database(spec: ServicesSpec) -> tuple[Database, bool]:
     """Return the etcd as its Cluster in the control plane describes it, and whether it has TLS.
 
     If the Cluster does not exist or is being deleted, the etcd has no members. It then counts as having TLS, because
     there is nothing to protect. Raises ModuleError if the option ``contexts`` has no control plane.
     """
-    names = (params["namespace"], params["name"], params["component"])
-    contexts = Contexts(params)
+    names = (spec.namespace, spec.name, spec.component)
+    contexts = Contexts(spec)
     if not contexts.control:
         raise ModuleError("cannot find the members: contexts has no control plane.")
     cluster = contexts.client(contexts.control).get(cluster_path(names[0], names[1]))
     if cluster is None or cluster["metadata"].get("deletionTimestamp"):
         return Database(*names), True
-    return parse_database(cluster, params["component"]), has_tls(cluster)
+    return parse_database(cluster, spec.component), has_tls(cluster)
 
 
-def _plan_peer_changes(module: Module, client: Client, database: Database) -> list[Change]:
+def _plan_peer_changes(module: Module[ServicesSpec], client: Client, database: Database) -> list[Change]:
     """Return the changes that open or close the client port on the peer Services in this data plane.
 
     The port is opened because the members advertise that address to clients. On a load balancer on the internet, it is
     only opened if that risk is accepted. Otherwise there is a warning, and a port that this collection has opened is
     closed.
     """
-    changes, params = [], module.params
+    changes, spec = [], module.spec
     for body in list_peer_services(client, database, rules.PEER_PORT) if database.line.keeps_ports else ():
         has_load_balancer = body["spec"].get("type") == "LoadBalancer"
         addresses = get_load_balancer_addresses(body)
         should_open = (
-            not (has_load_balancer and is_on_internet(params["peer_scope"], addresses))
-            or CLIENT_PORT_ON_INTERNET in params["accept"]
+            not (has_load_balancer and is_on_internet(spec.peer_scope, addresses))
+            or CLIENT_PORT_ON_INTERNET in spec.accept
         )
         if not should_open:
             module.warn(
@@ -279,7 +194,7 @@ def _set_client_port(body: Mapping[str, Any], *, is_open: bool) -> dict[str, Any
 
 def main() -> None:
     """Run this Ansible module in a process of its own, for tasks that cannot run inside ansible-playbook."""
-    run_module(ARGUMENT_SPEC, run)
+    run_module(ServicesSpec, run)
 
 
 if __name__ == "__main__":

@@ -19,45 +19,10 @@ description:
   - The Lease of a killed run on this host can be acquired at once. Otherwise it expires.
   - The Lease itself does not count as a change.
 extends_documentation_fragment:
-  - kubeblocks.multicluster._auth
-  - kubeblocks.multicluster._contexts
-  - kubeblocks.multicluster._lease
+  - kubeblocks.multicluster._options.helm_release_lock
+  - kubeblocks.multicluster._options
   - kubeblocks.multicluster._attributes
   - kubeblocks.multicluster._attributes.writes
-options:
-  contexts:
-    required: false
-    default: []
-  namespace:
-    description: Namespace of the releases and of the Lease. It must exist.
-    type: str
-    default: kb-system
-  releases:
-    description: Names of the Helm releases.
-    type: list
-    elements: str
-    default: []
-  charts:
-    description: With O(state=held), what the releases should be, to compare it with Helm's records.
-    type: list
-    elements: dict
-    default: []
-    suboptions:
-      release: {description: Name of the release., type: str, required: true}
-      ref: {description: 'Name, directory or URL of the chart.', type: str, required: true}
-      version: {description: Version of the chart., type: str}
-      values: {description: Values of the release., type: dict, default: {}}
-  duration:
-    description: Seconds after which another run may take the Lease, if it cannot tell whether this run still exists.
-    type: int
-    default: 1200
-  state:
-    description:
-      - V(locked) acquires the Lease, and V(held) fails if this run has lost it since.
-      - V(released) releases it, and fails if another run holds it.
-    type: str
-    default: locked
-    choices: [locked, held, released]
 """
 
 EXAMPLES = r"""
@@ -108,11 +73,9 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.clie
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ModuleError
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.identity import describe_identity
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.marks import read_contexts_to_disable
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import AUTH_OPTIONS, Module
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._run import get_run_id
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._run_lock import (
-    LEASE_OPTIONS,
-    LEASE_SECONDS,
     acquire_lease,
     find_interrupted_releases,
     list_unfinished,
@@ -122,29 +85,10 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._run_lock 
     require_free_lease,
     wait_for_helm,
 )
-
-ARGUMENT_SPEC: dict[str, Any] = {
-    **AUTH_OPTIONS,
-    **LEASE_OPTIONS,
-    "namespace": {"type": "str", "default": "kb-system"},
-    "releases": {"type": "list", "elements": "str", "default": []},
-    "charts": {
-        "type": "list",
-        "elements": "dict",
-        "default": [],
-        "options": {
-            "release": {"type": "str", "required": True},
-            "ref": {"type": "str", "required": True},
-            "version": {"type": "str"},
-            "values": {"type": "dict", "default": {}, "no_log": True},
-        },
-    },
-    "duration": {"type": "int", "default": LEASE_SECONDS},
-    "state": {"type": "str", "default": "locked", "choices": ["locked", "held", "released"]},
-}
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.installation import ReleaseLockSpec
 
 
-def run(module: Module) -> dict[str, Any]:
+def run(module: Module[ReleaseLockSpec]) -> dict[str, Any]:
     """Acquire, check or release the Lease that protects the Helm releases, as the option ``state`` says.
 
     With ``locked``, unfinished releases are cleared, which is the only thing that counts as a change. The result then
@@ -153,18 +97,18 @@ def run(module: Module) -> dict[str, Any]:
     ``outdated`` lists the releases that may differ from the option ``charts``, if that is set. Raises ModuleError if
     another run has the Lease, or if another Helm has left a release pending.
     """
-    client, namespace = module.client(), module.params["namespace"]
-    run_id = module.params["run_id"] or str(get_run_id())
-    if module.params["state"] != "locked":
+    client, namespace = module.client(), module.spec.namespace
+    run_id = module.spec.run_id or str(get_run_id())
+    if module.spec.state != "locked":
         if not module.check_mode:
             _check_or_release(module, client, namespace, run_id)
-        charts = module.params["charts"]
+        charts = module.spec.charts
         outdated = {"outdated": list_outdated(client, namespace, charts)} if charts else {}
         return {"releases": {}, "marked_contexts": [], **outdated}
-    identity = {"identity": describe_identity(module)} if module.params["contexts"] else {}
-    cleared = _lock(module, client, namespace, module.params["releases"], run_id)
+    identity = {"identity": describe_identity(module)} if module.spec.contexts else {}
+    cleared = _lock(module, client, namespace, module.spec.releases, run_id)
     records = {record["name"]: record for record in list_releases(client, namespace)}
-    requested = [records[name] for name in module.params["releases"] if name in records]
+    requested = [records[name] for name in module.spec.releases if name in records]
     fields = ("status", "revision")
     return {
         **identity,
@@ -179,20 +123,22 @@ def run(module: Module) -> dict[str, Any]:
     }
 
 
-def _check_or_release(module: Module, client: Client, namespace: str, run_id: str) -> None:
+def _check_or_release(module: Module[ReleaseLockSpec], client: Client, namespace: str, run_id: str) -> None:
     """Check that this run has not lost the Lease while Helm worked, and release it unless ``state`` is ``held``.
 
     Raises ModuleError if another run holds the Lease, and with ``held`` also if nobody does.
     """
     holder = (read_lease(client, namespace) or {"spec": {}})["spec"].get("holderIdentity")
-    is_needed = module.params["state"] == "held"
+    is_needed = module.spec.state == "held"
     if holder != run_id and (holder or is_needed):
         raise make_lost_lease_error(client, namespace, holder or "nobody")
     if not is_needed:
-        release_lease(client, namespace, run_id, list_unfinished(client, namespace, module.params["releases"]))
+        release_lease(client, namespace, run_id, list_unfinished(client, namespace, module.spec.releases))
 
 
-def _lock(module: Module, client: Client, namespace: str, releases: list[str], run_id: str) -> list[dict[str, Any]]:
+def _lock(
+    module: Module[ReleaseLockSpec], client: Client, namespace: str, releases: list[str], run_id: str
+) -> list[dict[str, Any]]:
     """Acquire the Lease, clear the releases that are interrupted or failed, and return Helm's records of them.
 
     Raises ModuleError if a release is pending, but not because a run of this collection was interrupted. Check mode
@@ -200,7 +146,7 @@ def _lock(module: Module, client: Client, namespace: str, releases: list[str], r
     """
     if not module.check_mode:
         wait_for_helm(module, client, releases)
-    accept, now = module.params["accept"], datetime.datetime.now(datetime.UTC)
+    accept, now = module.spec.accept, datetime.datetime.now(datetime.UTC)
     interrupted = find_interrupted_releases(read_lease(client, namespace), now, run_id, accept)
     records = {record["name"]: record for record in list_releases(client, namespace)}
     pending = [
@@ -215,7 +161,7 @@ def _lock(module: Module, client: Client, namespace: str, releases: list[str], r
         require_free_lease(client, namespace, run_id, accept)  # another run may be changing the release
         _refuse_other_helm(client, foreign[0])
     if not module.check_mode:
-        acquire_lease(client, namespace, releases, run_id, module.params["duration"], accept)
+        acquire_lease(client, namespace, releases, run_id, module.spec.duration, accept)
         for record in pending:
             clear_unfinished(client, record)
     return pending
@@ -232,7 +178,7 @@ def _refuse_other_helm(client: Client, record: Mapping[str, Any]) -> NoReturn:
 
 def main() -> None:
     """Run this Ansible module in a process of its own, for tasks that cannot run inside ansible-playbook."""
-    run_module(ARGUMENT_SPEC, run)
+    run_module(ReleaseLockSpec, run)
 
 
 if __name__ == "__main__":

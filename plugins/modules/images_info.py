@@ -13,32 +13,9 @@ author:
 description:
   - Renders the charts with their values, and looks at all Pods that they make, also those of hooks. No cluster is contacted.
 extends_documentation_fragment:
+  - kubeblocks.multicluster._options.images_info
   - kubeblocks.multicluster._attributes
   - kubeblocks.multicluster._attributes.info
-options:
-  charts:
-    description: The charts.
-    type: list
-    elements: dict
-    required: true
-    suboptions:
-      ref: {description: 'Its name in the repository, a directory, or a URL.', type: str, required: true}
-      version: {description: Its version., type: str, required: true}
-      release: {description: Name of its release., type: str, required: true}
-      values: {description: Its values., type: dict, default: {}}
-  repository:
-    description: URL of the repository of those that have only a name.
-    type: str
-    default: ""
-  versions:
-    description: Of the databases that are made from an addon among the charts. An empty one is the newest.
-    type: list
-    elements: str
-    default: []
-  helm_binary:
-    description: Path of helm.
-    type: str
-    default: helm
 """
 
 EXAMPLES = r"""
@@ -71,43 +48,27 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._helm.rele
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ModuleError
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
-
-ARGUMENT_SPEC: dict[str, Any] = {
-    "charts": {
-        "type": "list",
-        "elements": "dict",
-        "required": True,
-        "options": {
-            "ref": {"type": "str", "required": True},
-            "version": {"type": "str", "required": True},
-            "release": {"type": "str", "required": True},
-            "values": {"type": "dict", "default": {}, "no_log": True},
-        },
-    },
-    "repository": {"type": "str", "default": ""},
-    "versions": {"type": "list", "elements": "str", "default": []},
-    "helm_binary": {"type": "str", "default": "helm"},
-}
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.installation import ImagesSpec
 
 
-def run(module: Module) -> dict[str, Any]:
+def run(module: Module[ImagesSpec]) -> dict[str, Any]:
     """Render the option ``charts`` with helm, and return the images of all Pods that the charts make.
 
     No cluster is contacted. Returns the sorted names as ``images``, and the name, version and repository of each chart
     as ``charts``. Raises ModuleError if a chart cannot be rendered.
     """
-    params = module.params
-    charts = [each | {"repo": choose_repository(params["repository"], each["ref"])} for each in params["charts"]]
-    rendered = render_charts(params["helm_binary"], charts, "default")
+    spec = module.spec
+    charts = [each | {"repo": choose_repository(spec.repository, each["ref"])} for each in spec.charts]
+    rendered = render_charts(spec.helm_binary, charts, "default")
     if lines := [f"{problem['what']}: {problem['message']}" for problem in rendered.problems]:
         raise ModuleError("\n  ".join(["cannot render the charts. Check helm, their names and their values:", *lines]))
     names = ["{ref} {version} {repo}".format(**each).strip() for each in charts]
-    return {"images": sorted(list_images(rendered.objects(), params["versions"])), "charts": names}
+    return {"images": sorted(list_images(rendered.objects(), spec.versions)), "charts": names}
 
 
 def main() -> None:
     """Run this Ansible module in a process of its own, for tasks that cannot run inside ansible-playbook."""
-    run_module(ARGUMENT_SPEC, run)
+    run_module(ImagesSpec, run)
 
 
 if __name__ == "__main__":

@@ -15,19 +15,10 @@ description:
     if it returns. Then removes the record that the data plane belongs to it.
   - All data planes must respond. Otherwise nothing is changed.
 extends_documentation_fragment:
-  - kubeblocks.multicluster._auth
-  - kubeblocks.multicluster._contexts
+  - kubeblocks.multicluster._options.lost_control_plane
+  - kubeblocks.multicluster._options
   - kubeblocks.multicluster._attributes
   - kubeblocks.multicluster._attributes.writes
-options:
-  uid:
-    description: The lost control plane, as the UID of its namespace C(kube-system). The error without it tells this UID.
-    type: str
-    default: ""
-  service_account:
-    description: Name of the operator's ServiceAccount in the data planes.
-    type: str
-    default: kubeblocks-operator
 """
 
 EXAMPLES = r"""
@@ -49,7 +40,7 @@ detached:
 from collections.abc import Mapping
 from typing import Any
 
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._contexts import CONTEXTS_OPTION, Contexts
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._contexts import Contexts
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._execute import check_identity_itself, run_module
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._failover.rules.orphans import KINDS
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._failover.rules.takeover import (
@@ -74,42 +65,37 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblock
     CONTROL_PLANE_ANNOTATION,
     check_lost_control_plane,
 )
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import AUTH_OPTIONS, Module
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.failover import LostControlPlaneSpec
 
-ARGUMENT_SPEC: dict[str, Any] = {
-    **AUTH_OPTIONS,
-    "contexts": CONTEXTS_OPTION,
-    "uid": {"type": "str", "default": ""},
-    "service_account": {"type": "str", "default": "kubeblocks-operator"},
-}
 _SECONDS = 30.0
 
 
 @check_identity_itself
-def run(module: Module) -> dict[str, Any]:
+def run(module: Module[LostControlPlaneSpec]) -> dict[str, Any]:
     """Detach the data planes that still belong to the lost control plane, whose identity is the option ``uid``.
 
     Each of them gets a new ServiceAccount for the operator, and loses the annotation that names its control plane.
     Returns ``changed``, and these data planes as ``detached``. Raises ModuleError before any change if a data plane
     does not respond, if ``uid`` does not fit, or if the takeover could not be finished afterwards.
     """
-    params, contexts = module.params, Contexts(module.params)
+    spec, contexts = module.spec, Contexts(module.spec)
     clients = {context: contexts.client(context) for context in contexts.data}
-    namespace = f"/api/v1/namespaces/{params['operator_namespace']}"
+    namespace = f"/api/v1/namespaces/{spec.operator_namespace}"
     named, errors = query_all(clients, lambda name: get_control_plane_uid(clients[name].get(namespace)), _SECONDS)
     control = module.client()
     problems = [f"{context}: {get_reason(error)}" for context, error in errors.items()]
     problems += check_lost_control_plane(
-        params["uid"], read_cluster_uid(control), get_control_plane_uid(control.get(namespace)), named
+        spec.uid, read_cluster_uid(control), get_control_plane_uid(control.get(namespace)), named
     )
-    detached = [context for context, uid in named.items() if uid == params["uid"]]
+    detached = [context for context, uid in named.items() if uid == spec.uid]
     if not problems:
-        problems = _find_obstacles({context: clients[context] for context in detached}, params["operator_namespace"])
+        problems = _find_obstacles({context: clients[context] for context in detached}, spec.operator_namespace)
     if problems:
         lines = "\n".join(f"  {line}" for line in problems)
         raise ModuleError(f"cannot replace the control plane, and nothing was changed:\n{lines}")
     for context in detached if not module.check_mode else ():
-        _detach(clients[context], namespace, params)
+        _detach(clients[context], namespace, spec)
     return {"changed": bool(detached), "detached": detached}
 
 
@@ -142,17 +128,17 @@ def _list_permissions(namespace: str) -> list[Permission]:
     return needed
 
 
-def _detach(client: Client, namespace: str, params: Mapping[str, Any]) -> None:
+def _detach(client: Client, namespace: str, spec: LostControlPlaneSpec) -> None:
     """Create the operator's ServiceAccount in a data plane again, and remove the annotation of its control plane.
 
     All tokens of the old ServiceAccount end with it. The annotation is removed last, so that the next run repeats the
     work of a killed run. ``namespace`` is the API path of the operator's namespace.
     """
-    account = service_account_path(params["operator_namespace"], params["service_account"])
+    account = service_account_path(spec.operator_namespace, spec.service_account)
     existing = client.get(account)
     client.delete(account)
     metadata = {
-        "name": params["service_account"],
+        "name": spec.service_account,
         "labels": ((existing or {}).get("metadata") or {}).get("labels") or {},
     }
     client.create(account.rpartition("/")[0], {"apiVersion": "v1", "kind": "ServiceAccount", "metadata": metadata})
@@ -161,7 +147,7 @@ def _detach(client: Client, namespace: str, params: Mapping[str, Any]) -> None:
 
 def main() -> None:
     """Run this Ansible module in a process of its own, for tasks that cannot run inside ansible-playbook."""
-    run_module(ARGUMENT_SPEC, run)
+    run_module(LostControlPlaneSpec, run)
 
 
 if __name__ == "__main__":

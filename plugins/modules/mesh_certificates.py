@@ -22,42 +22,12 @@ description:
     CA, have other names, or expire soon.
   - Private keys are only copied from Secret to Secret. They never appear in options, results, diffs or files.
 extends_documentation_fragment:
-  - kubeblocks.multicluster._auth
-  - kubeblocks.multicluster._contexts
+  - kubeblocks.multicluster._options.mesh_certificates
+  - kubeblocks.multicluster._options
   - kubeblocks.multicluster._attributes
   - kubeblocks.multicluster._attributes.writes
 requirements:
   - cryptography (Python package)
-options:
-  namespace:
-    description: Namespace of Cilium, in every cluster.
-    type: str
-    default: kube-system
-  control_plane_uid:
-    description: Expected UID of the control plane. By default that of the one in O(contexts).
-    type: str
-  cluster:
-    description: Name of the cluster in the mesh.
-    type: str
-    required: true
-  managed:
-    description: Whether to sign the certificates of the mesh API. By default Cilium's own Job signs them.
-    type: bool
-    default: false
-  server_names:
-    description: Additional names of the mesh API.
-    type: list
-    elements: str
-    default: []
-  days:
-    description: Validity of certificates in days. They are replaced when less than half of that is left.
-    type: int
-    default: 1095
-  accept:
-    description: Use V(mesh.existing_ca=ID) for a CA that most data planes do not have. The message has the ID.
-    type: list
-    elements: str
-    default: []
 """
 
 EXAMPLES = r"""
@@ -90,7 +60,7 @@ from collections.abc import Mapping
 from typing import Any
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._cluster_mesh.collect import CA_SECRET
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._contexts import CONTEXTS_OPTION, Contexts
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._contexts import Contexts
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._execute import run_module
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.certificates import (
     RENEWAL_SHARE,
@@ -122,20 +92,10 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblock
     list_versions,
     select_accepted,
 )
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import AUTH_OPTIONS, Module
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.network import MeshCertificatesSpec
 
 _RISK = "mesh.existing_ca"
-ARGUMENT_SPEC: dict[str, Any] = {
-    **AUTH_OPTIONS,
-    "contexts": CONTEXTS_OPTION,
-    "accept": {"type": "list", "elements": "str", "default": []},
-    "namespace": {"type": "str", "default": "kube-system"},
-    "control_plane_uid": {"type": "str"},
-    "cluster": {"type": "str", "required": True},
-    "managed": {"type": "bool", "default": False},
-    "server_names": {"type": "list", "elements": "str", "default": []},
-    "days": {"type": "int", "default": 1095},
-}
 
 
 _COMMON_NAME = "Cilium CA"
@@ -143,7 +103,7 @@ _DEADLINE = 15.0
 _KEEP = {"helm.sh/resource-policy": "keep"}
 
 
-def run(module: Module) -> dict[str, Any]:
+def run(module: Module[MeshCertificatesSpec]) -> dict[str, Any]:
     """Copy the mesh's CA to the task's cluster, and with the option ``managed`` sign its mesh API certificates.
 
     If the control plane has no CA yet, it first gets that of the data planes, or a new one. Returns ``changed``,
@@ -151,25 +111,25 @@ def run(module: Module) -> dict[str, Any]:
     ModuleError and writes nothing to the task's cluster if the CAs differ, or if the CA cannot sign.
     """
     require_cryptography()
-    params, client = module.params, module.client()
-    params["control_plane_uid"] = params["control_plane_uid"] or module.uids.get(Contexts(params).control, "")
+    spec = module.spec
+    client = module.client()
     ca, ca_changes = _read_or_create_ca(module, client)
-    own_ca = read_secret(client, params["namespace"], CA_SECRET)
+    own_ca = read_secret(client, spec.namespace, CA_SECRET)
     if own_ca and own_ca.get("ca.crt", b"").strip() != ca["ca.crt"].strip():
         raise ModuleError(
-            f"{params['context']}: cannot join this cluster: it has another CA than the mesh, and replacing the CA "
+            f"{spec.context}: cannot join this cluster: it has another CA than the mesh, and replacing the CA "
             "of a running cluster requires a rotation. Rotate to the same Secret cilium-ca in every cluster, with "
             "tls.caBundle."
         )
-    needs_key = not params["managed"] or read_cluster_uid(client) == params["control_plane_uid"]
-    changes = _keep_secrets_of_helm(client, params)
-    changes += plan_ca_copy(params["namespace"], ca, own_ca, needs_key=needs_key)
-    reasons = _find_renewal_reasons(params, client, ca) if params["managed"] else {}
-    for spec in make_certificate_specs(params):
-        if spec.secret in reasons:
-            files = sign_certificate(ca, spec, params["days"])
+    needs_key = not spec.managed or read_cluster_uid(client) == _get_control_plane_uid(module)
+    changes = _keep_secrets_of_helm(client, spec)
+    changes += plan_ca_copy(spec.namespace, ca, own_ca, needs_key=needs_key)
+    reasons = _find_renewal_reasons(spec, client, ca) if spec.managed else {}
+    for certificate in make_certificate_specs(spec):
+        if certificate.secret in reasons:
+            files = sign_certificate(ca, certificate, spec.days)
             changes.append(
-                Change(None, _make_secret(params["namespace"], spec.secret, files, kind="kubernetes.io/tls"))
+                Change(None, _make_secret(spec.namespace, certificate.secret, files, kind="kubernetes.io/tls"))
             )
     if not module.check_mode:
         for change in changes:
@@ -183,25 +143,25 @@ def run(module: Module) -> dict[str, Any]:
     }
 
 
-def _keep_secrets_of_helm(client: Client, params: Mapping[str, Any]) -> list[Change]:
+def _keep_secrets_of_helm(client: Client, spec: MeshCertificatesSpec) -> list[Change]:
     """Return the changes that keep Helm from deleting the Secrets of the mesh's CA and certificates.
 
     Helm owns these Secrets if Cilium was installed with other values. It deletes what the new values no longer contain,
     unless the object has the annotation ``helm.sh/resource-policy: keep``.
     """
-    names = [CA_SECRET, *(spec.secret for spec in make_certificate_specs(params))]
-    secrets = client.list(f"/api/v1/namespaces/{params['namespace']}/secrets", metadata_only=True)
+    names = [CA_SECRET, *(certificate.secret for certificate in make_certificate_specs(spec))]
+    secrets = client.list(f"/api/v1/namespaces/{spec.namespace}/secrets", metadata_only=True)
     observed = {secret["metadata"]["name"]: secret["metadata"].get("annotations") or {} for secret in secrets}
     return [
-        Change(_make_annotations(params, name, {}), _make_annotations(params, name, _KEEP))
+        Change(_make_annotations(spec, name, {}), _make_annotations(spec, name, _KEEP))
         for name in names
         if "meta.helm.sh/release-name" in observed.get(name, {}) and not _KEEP.items() <= observed[name].items()
     ]
 
 
-def _make_annotations(params: Mapping[str, Any], name: str, annotations: Mapping[str, str]) -> dict[str, Any]:
+def _make_annotations(spec: MeshCertificatesSpec, name: str, annotations: Mapping[str, str]) -> dict[str, Any]:
     """Return the body of a Secret in Cilium's namespace that has only its name and these annotations."""
-    metadata = {"namespace": params["namespace"], "name": name, "annotations": dict(annotations)}
+    metadata = {"namespace": spec.namespace, "name": name, "annotations": dict(annotations)}
     return {"apiVersion": "v1", "kind": "Secret", "metadata": metadata}
 
 
@@ -225,18 +185,18 @@ def plan_ca_copy(namespace: str, ca: SecretData, own_ca: SecretData, *, needs_ke
     return [Change(make_patch(own_ca.get("ca.key")), make_patch(ca["ca.key"] if needs_key else None))]
 
 
-def _read_or_create_ca(module: Module, client: Client) -> tuple[SecretData, list[Change]]:
+def _read_or_create_ca(module: Module[MeshCertificatesSpec], client: Client) -> tuple[SecretData, list[Change]]:
     """Return the CA of the mesh, and the change that has saved it in the control plane, if this call did that.
 
     If the control plane has no CA, it gets that of the data planes, or else a new one. Check mode only plans that
     change. Raises ModuleError if the CA cannot sign.
     """
-    namespace, control_plane = module.params["namespace"], _make_control_plane_client(module)
+    namespace, control_plane = module.spec.namespace, _make_control_plane_client(module)
     existing = read_secret(control_plane, namespace, CA_SECRET)
     others = {} if existing else _read_cas(module, client)
     # Another host of this run may have created it meanwhile, and copied it to its own cluster.
     existing = existing or read_secret(control_plane, namespace, CA_SECRET)
-    ca = existing or _choose_ca(module.params, others) or create_ca(_COMMON_NAME)
+    ca = existing or _choose_ca(module.spec, others) or create_ca(_COMMON_NAME)
     problem = check_ca(ca.get("ca.crt", b""), ca.get("ca.key", b""))["problem"]
     if problem:
         raise ModuleError(
@@ -257,64 +217,64 @@ def _read_or_create_ca(module: Module, client: Client) -> tuple[SecretData, list
     return ca, [Change(None, body)]
 
 
-def _find_renewal_reasons(params: Mapping[str, Any], client: Client, ca: SecretData) -> dict[str, str]:
+def _find_renewal_reasons(spec: MeshCertificatesSpec, client: Client, ca: SecretData) -> dict[str, str]:
     """Return why each certificate of the mesh API must be replaced, by its Secret. Good ones are left out."""
-    min_seconds_left = RENEWAL_SHARE * params["days"] * 86400
+    min_seconds_left = RENEWAL_SHARE * spec.days * 86400
     reasons = {
-        spec.secret: find_renewal_reason(
-            read_secret(client, params["namespace"], spec.secret), ca["ca.crt"], spec, min_seconds_left
+        certificate.secret: find_renewal_reason(
+            read_secret(client, spec.namespace, certificate.secret), ca["ca.crt"], certificate, min_seconds_left
         )
-        for spec in make_certificate_specs(params)
+        for certificate in make_certificate_specs(spec)
     }
     return {secret: reason for secret, reason in reasons.items() if reason}
 
 
-def make_certificate_specs(params: Mapping[str, Any]) -> list[CertificateSpec]:
+def make_certificate_specs(spec: MeshCertificatesSpec) -> list[CertificateSpec]:
     """Return the Secret and the names for each of the four certificates of a cluster's mesh API.
 
     They are the certificates ``server``, ``admin``, ``remote`` and ``local``. Cilium's etcd grants permissions by their
     common names.
     """
-    prefix, cluster = "clustermesh-apiserver", params["cluster"]
-    names = [f"{prefix}.cilium.io", "*.mesh.cilium.io", f"{prefix}.{params['namespace']}.svc", "127.0.0.1", "::1"]
+    prefix, cluster = "clustermesh-apiserver", spec.cluster
+    names = [f"{prefix}.cilium.io", "*.mesh.cilium.io", f"{prefix}.{spec.namespace}.svc", "127.0.0.1", "::1"]
     return [
-        CertificateSpec(f"{prefix}-server-cert", f"{prefix}.cilium.io", [*names, *params["server_names"]]),
+        CertificateSpec(f"{prefix}-server-cert", f"{prefix}.cilium.io", [*names, *spec.server_names]),
         CertificateSpec(f"{prefix}-admin-cert", f"admin-{cluster}"),
         CertificateSpec(f"{prefix}-remote-cert", "remote"),
         CertificateSpec(f"{prefix}-local-cert", f"local-{cluster}"),
     ]
 
 
-def _make_control_plane_client(module: Module) -> Client:
+def _make_control_plane_client(module: Module[MeshCertificatesSpec]) -> Client:
     """Return a client for the control plane, or raise ModuleError if its identity is not the expected one."""
-    contexts = Contexts(module.params)
+    contexts = Contexts(module.spec)
     control_plane = contexts.client(contexts.control)
-    require_cluster_uid(control_plane, module.params["control_plane_uid"], "store the mesh's CA")
+    require_cluster_uid(control_plane, _get_control_plane_uid(module), "store the mesh's CA")
     return control_plane
 
 
-def _read_cas(module: Module, client: Client) -> dict[str, SecretData]:
+def _read_cas(module: Module[MeshCertificatesSpec], client: Client) -> dict[str, SecretData]:
     """Return the data of the CA's Secret in each data plane of the mesh, which is empty where there is none.
 
     Raises ModuleError unless all of them respond, because a new CA may only be created if none has one.
     """
-    params = module.params
-    contexts = Contexts(params, by="name")
-    members = [name for name in contexts.data if (contexts[name].get("mesh") or {}).get("id")]
+    spec = module.spec
+    contexts = Contexts(spec, by="name")
+    members = [name for name in contexts.data if (contexts[name].mesh or {}).get("id")]
 
     def query(name: str) -> SecretData:
-        other = client if contexts[name]["context"] == params["context"] else contexts.client(name)
-        return read_secret(other, params["namespace"], CA_SECRET)
+        other = client if contexts[name].context == spec.context else contexts.client(name)
+        return read_secret(other, spec.namespace, CA_SECRET)
 
     answers, problems = query_all(members, query, _DEADLINE)
     if problems:
         lines = "\n".join(f"  {name}: {problem}" for name, problem in problems.items())
         reason = "these clusters do not respond, and may already have one"
-        raise ModuleError(f"{params['context']}: cannot create the CA of the mesh: {reason}:\n{lines}")
+        raise ModuleError(f"{spec.context}: cannot create the CA of the mesh: {reason}:\n{lines}")
     return answers
 
 
-def _choose_ca(params: Mapping[str, Any], answers: Mapping[str, SecretData]) -> SecretData:
+def _choose_ca(spec: MeshCertificatesSpec, answers: Mapping[str, SecretData]) -> SecretData:
     """Return the CA that the data planes already have, or an empty dictionary if none has one.
 
     Raises ModuleError if they have different CAs. It also does if too few of them have the CA and the risk
@@ -324,12 +284,12 @@ def _choose_ca(params: Mapping[str, Any], answers: Mapping[str, SecretData]) -> 
     versions = list_versions({name: ca.get("ca.crt", b"").strip().decode(errors="replace") for name, ca in cas.items()})
     if len(versions) > 1:
         raise ModuleError(
-            f"{params['context']}: cannot choose the CA of the mesh: {' and '.join(cas)} have different ones. Use "
+            f"{spec.context}: cannot choose the CA of the mesh: {' and '.join(cas)} have different ones. Use "
             "the same Secret cilium-ca in every cluster. Where one is in use, rotate it with tls.caBundle."
         )
-    if versions and not choose_version(versions, len(answers), select_accepted(params["accept"], _RISK)):
+    if versions and not choose_version(versions, len(answers), select_accepted(spec.accept, _RISK)):
         raise ModuleError(
-            f"{params['context']}: cannot choose the CA of the mesh: Secret {params['namespace']}/{CA_SECRET} only "
+            f"{spec.context}: cannot choose the CA of the mesh: Secret {spec.namespace}/{CA_SECRET} only "
             f"exists in {', '.join(cas)}, so somebody could have created it there. If all clusters may trust it, add "
             f"{_RISK}={versions[0].id} to kubeblocks_accept_once:\n{versions[0].content}"
         )
@@ -352,9 +312,14 @@ def _make_secret(namespace: str, name: str, files: SecretData, *, kind: str = "O
     return {"apiVersion": "v1", "kind": "Secret", "metadata": metadata, "type": kind, "data": data}
 
 
+def _get_control_plane_uid(module: Module[MeshCertificatesSpec]) -> str:
+    """Return the identity that the control plane must have: that of the option, or else the verified one."""
+    return module.spec.control_plane_uid or module.uids.get(Contexts(module.spec).control, "")
+
+
 def main() -> None:
     """Run this Ansible module in a process of its own, for tasks that cannot run inside ansible-playbook."""
-    run_module(ARGUMENT_SPEC, run)
+    run_module(MeshCertificatesSpec, run)
 
 
 if __name__ == "__main__":

@@ -22,9 +22,8 @@ description:
   - Fails if a test fails, and reports all failures with their reasons.
   - Skips clusters that are marked as unavailable. IPv4 only.
 extends_documentation_fragment:
-  - kubeblocks.multicluster._auth
-  - kubeblocks.multicluster._contexts
-  - kubeblocks.multicluster._pods
+  - kubeblocks.multicluster._options.mesh_connectivity
+  - kubeblocks.multicluster._options
   - kubeblocks.multicluster._attributes
 attributes:
   check_mode:
@@ -32,15 +31,6 @@ attributes:
     details: Check mode creates no Pods, so nothing is tested.
   idempotent:
     details: It deletes everything that it creates.
-options:
-  image:
-    description: Image of the Pods. It needs C(python3) 3.10 or newer.
-    type: str
-    default: docker.io/library/python:3.13.7-alpine
-  start_timeout:
-    description: Seconds that a Pod may take to start.
-    type: float
-    default: 60.0
 """
 
 EXAMPLES = r"""
@@ -103,7 +93,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._cluster_m
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._cluster_mesh.rules import (
     connectivity as mesh_checks,
 )
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._contexts import CONTEXTS_OPTION, Contexts
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._contexts import Contexts
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._execute import run_module
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.client import Client
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.cluster_info import require_cluster_uid
@@ -124,19 +114,12 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblock
     list_operator_deployments,
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.pod_settings import (
-    POD_OPTIONS,
     PodSettings,
     adapt_pod_settings,
 )
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import AUTH_OPTIONS, Module
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.network import ConnectivitySpec
 
-ARGUMENT_SPEC: dict[str, Any] = {
-    **POD_OPTIONS,
-    **AUTH_OPTIONS,
-    "contexts": CONTEXTS_OPTION,
-    "image": {"type": "str", "default": "docker.io/library/python:3.13.7-alpine"},
-    "start_timeout": {"type": "float", "default": 60.0},
-}
 RUN_PROGRAM = "import os; exec(os.environ['PROGRAM'])"
 _MIN_CLUSTERS = 2
 _REQUESTS = 4  # the start of a Pod may take the time of so many requests, in addition to start_timeout
@@ -154,16 +137,16 @@ class MeshSite:
     pod_settings: PodSettings  # what Pods need to start there
 
 
-def run(module: Module) -> dict[str, Any]:
+def run(module: Module[ConnectivitySpec]) -> dict[str, Any]:
     """Test the connections between all clusters of the mesh that are not marked, from temporary Pods.
 
     The Pods and Services are deleted at the end. Check mode creates none, and so tests nothing. Returns ``healthy``,
     ``checks``, ``marked``, ``table`` and ``junit``. Raises ModuleError with every failed test and its reason, or if
     fewer than two clusters can be tested.
     """
-    params, control_plane = module.params, module.client()
-    contexts = Contexts(params, by="name")
-    members, marked = get_mesh_members(contexts, control_plane, params["operator_namespace"])
+    spec, control_plane = module.spec, module.client()
+    contexts = Contexts(spec, by="name")
+    members, marked = get_mesh_members(contexts, control_plane, spec.operator_namespace)
     if len(members) < _MIN_CLUSTERS:
         raise ModuleError(
             f"mesh_connectivity: nothing to test: {len(members)} clusters are in the mesh and not marked as "
@@ -172,17 +155,17 @@ def run(module: Module) -> dict[str, Any]:
     if module.check_mode:
         module.warn("the mesh was not tested, because check mode creates no Pods")
         return {"healthy": False, "checks": [], "marked": marked, "table": [], "junit": ""}
-    record = read_record(control_plane, params["operator_namespace"]) or {}
-    operator = get_pod_settings(list_operator_deployments(control_plane, params["operator_namespace"]))
+    record = read_record(control_plane, spec.operator_namespace) or {}
+    operator = get_pod_settings(list_operator_deployments(control_plane, spec.operator_namespace))
     sites = {}
     for member in members:
         client = contexts.client(member.context)
-        settings = adapt_pod_settings(operator, params, in_control_plane=client.context == control_plane.context)
+        settings = adapt_pod_settings(operator, spec, in_control_plane=client.context == control_plane.context)
         sites[member.name] = MeshSite(client, member.name, record.get(client.context, {}).get("uid", ""), settings)
-    return _make_result(module, _run_tests(params, sites), marked)
+    return _make_result(module, _run_tests(spec, sites), marked)
 
 
-def _run_tests(params: Mapping[str, Any], sites: Mapping[str, MeshSite]) -> list[mesh_checks.Result]:
+def _run_tests(spec: ConnectivitySpec, sites: Mapping[str, MeshSite]) -> list[mesh_checks.Result]:
     """Start a Pod in each cluster, let each test its connections to the others, and return all results.
 
     ``sites`` are by their names in the mesh. If a Pod does not start or answer, its tests fail with that reason.
@@ -191,12 +174,12 @@ def _run_tests(params: Mapping[str, Any], sites: Mapping[str, MeshSite]) -> list
     with ExitStack() as stack:
 
         def start(name: str) -> dict[str, Any]:
-            return _start_pod(params, sites[name], name_format, list(sites), stack)
+            return _start_pod(spec, sites[name], name_format, list(sites), stack)
 
         # Longer than a Pod may take to start, so that its own error is reported and its Job is deleted.
-        pods, problems = query_all(sites, start, params["start_timeout"] + _REQUESTS * params["request_timeout"])
+        pods, problems = query_all(sites, start, spec.start_timeout + _REQUESTS * spec.request_timeout)
         addresses = {name: pods[name]["status"]["podIP"] if name in pods else "" for name in sites}
-        arguments: dict[str, Any] = {"peers": addresses, "service": f"{name_format}.{params['operator_namespace']}"}
+        arguments: dict[str, Any] = {"peers": addresses, "service": f"{name_format}.{spec.operator_namespace}"}
 
         def query(name: str) -> Any:
             words = ("python3", "-c", RUN_PROGRAM, "ask", json.dumps({"source": name, **arguments}))
@@ -210,19 +193,19 @@ def _run_tests(params: Mapping[str, Any], sites: Mapping[str, MeshSite]) -> list
 
 
 def _start_pod(
-    params: Mapping[str, Any], site: MeshSite, name_format: str, clusters: Sequence[str], stack: ExitStack
+    spec: ConnectivitySpec, site: MeshSite, name_format: str, clusters: Sequence[str], stack: ExitStack
 ) -> dict[str, Any]:
     """Create the test Pod and the global Services in one cluster, and return the running Pod.
 
     All clusters get the same Services: one with the Pods of all clusters, and one for the Pod of each cluster.
     ``name_format`` makes their names from a suffix. They are deleted with the Pod when ``stack`` is closed.
     """
-    client, namespace = site.client, params["operator_namespace"]
+    client, namespace = site.client, spec.operator_namespace
     require_cluster_uid(client, site.uid, "create a Pod that tests the mesh")
     command = ("python3", "-c", RUN_PROGRAM, "serve", site.cluster)
-    probe = ProbePod(namespace, params["image"], command, {"PROGRAM": get_program()}, site.pod_settings)
+    probe = ProbePod(namespace, spec.image, command, {"PROGRAM": get_program()}, site.pod_settings)
     try:
-        name = stack.enter_context(running_pod(client, probe, _POD_DEADLINE, params["start_timeout"]))
+        name = stack.enter_context(running_pod(client, probe, _POD_DEADLINE, spec.start_timeout))
     except ProbeError as problem:
         raise ModuleError(f"the Pod that tests the mesh did not start: {problem}") from problem
     pod: dict[str, Any] = client.get(f"/api/v1/namespaces/{namespace}/pods/{name}", missing_ok=False)
@@ -259,7 +242,9 @@ def _make_service(namespace: str, name: str, pod: Mapping[str, Any], *, selects:
     }
 
 
-def _make_result(module: Module, results: Sequence[mesh_checks.Result], marked: Sequence[str]) -> dict[str, Any]:
+def _make_result(
+    module: Module[ConnectivitySpec], results: Sequence[mesh_checks.Result], marked: Sequence[str]
+) -> dict[str, Any]:
     """Display the test results and return the result of the module, or raise ModuleError with it if a test failed."""
     lines, failures = mesh_checks.format_results(results), mesh_checks.list_failures(results)
     module.display(*lines)
@@ -279,7 +264,7 @@ def _make_result(module: Module, results: Sequence[mesh_checks.Result], marked: 
 
 def main() -> None:
     """Run this Ansible module in a process of its own, for tasks that cannot run inside ansible-playbook."""
-    run_module(ARGUMENT_SPEC, run)
+    run_module(ConnectivitySpec, run)
 
 
 if __name__ == "__main__":

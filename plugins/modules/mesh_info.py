@@ -19,45 +19,10 @@ description:
   - Returns the reasons for each broken connection, including kvstoremesh's own diagnosis.
   - Skips clusters that are marked as unavailable.
 extends_documentation_fragment:
-  - kubeblocks.multicluster._contexts
+  - kubeblocks.multicluster._options.mesh_info
+  - kubeblocks.multicluster._options
   - kubeblocks.multicluster._attributes
   - kubeblocks.multicluster._attributes.info
-options:
-  operator_namespace:
-    description: Namespace of the operator, which has the record of marks.
-    type: str
-    default: kb-system
-  namespace:
-    description: Namespace of Cilium.
-    type: str
-    default: kube-system
-  wait:
-    description: Whether to wait until all connections are healthy. Progress is shown.
-    type: bool
-    default: false
-  wait_for_probes:
-    description:
-      - Whether to wait until each node was probed once.
-      - Cilium probes in rounds, and a new node may have to wait for two of them. With four nodes, a round takes about
-        two minutes. With more nodes it takes longer.
-    type: bool
-    default: true
-  wait_timeout:
-    description: Seconds to wait. The default leaves time for the connections and for two rounds of probes.
-    type: int
-    default: 900
-  wait_sleep:
-    description: Seconds between two checks. If a check takes longer, the pause is as long as the check.
-    type: float
-    default: 2.0
-  request_timeout:
-    description: Seconds that one request may take.
-    type: float
-    default: 10.0
-  deadline:
-    description: Seconds to wait for the response of a cluster.
-    type: float
-    default: 30.0
 """
 
 EXAMPLES = r"""
@@ -131,7 +96,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._cluster_m
     MeshState,
     make_links,
 )
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._contexts import CONTEXTS_OPTION, Contexts
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._contexts import Contexts
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._execute import run_module
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._findings import commands
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._findings.finding import Finding, Severity
@@ -140,68 +105,56 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.para
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.wait import wait_until
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._report import format_table, shorten_list
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.network import MeshInfoSpec
 
-ARGUMENT_SPEC: dict[str, Any] = {
-    "contexts": CONTEXTS_OPTION,
-    "operator_namespace": {"type": "str", "default": "kb-system"},
-    "namespace": {"type": "str", "default": "kube-system"},
-    "wait": {"type": "bool", "default": False},
-    "wait_for_probes": {"type": "bool", "default": True},
-    "wait_timeout": {"type": "int", "default": 900},
-    "wait_sleep": {"type": "float", "default": 2.0},
-    "request_timeout": {"type": "float", "default": 10.0},
-    "deadline": {"type": "float", "default": 30.0},
-}
 _MARGIN = 5.0  # seconds of the deadline that are reserved for the API server
 _MIN_DAYS = 30  # site and the CronJob renew certificates earlier
 
 
-def run(module: Module) -> dict[str, Any]:
+def run(module: Module[MeshInfoSpec]) -> dict[str, Any]:
     """Read and display the state of the mesh, and with the option ``wait`` wait until all clusters are connected.
 
     Returns ``healthy``, ``links``, ``clusters``, ``marked``, ``findings``, ``failures`` and ``table``, as RETURN
     describes them. With ``wait``, raises ModuleError with what is still missing after the timeout.
     """
-    params = module.params
+    spec = module.spec
     result: dict[str, Any] = {}
 
     def missing() -> list[str]:
-        links, state = read_mesh(params)
+        links, state = read_mesh(spec)
         result.update(state)
-        return [
-            f"{link.source} -> {link.target}: {problem}" for link in links for problem in _list_missing(link, params)
-        ]
+        return [f"{link.source} -> {link.target}: {problem}" for link in links for problem in _list_missing(link, spec)]
 
-    timeout = params["wait_timeout"] if params["wait"] else 0
+    timeout = spec.wait_timeout if spec.wait else 0
     missing_at_end = wait_until(
-        missing, timeout, module.display, subject="cluster_mesh", pause=params["wait_sleep"], back_off=True
+        missing, timeout, module.display, subject="cluster_mesh", pause=spec.wait_sleep, back_off=True
     )
-    if missing_at_end and params["wait"]:
+    if missing_at_end and spec.wait:
         lines = "\n".join(f"  {line}" for line in missing_at_end)
         raise ModuleError(f"cluster_mesh: the clusters are not connected after {timeout} s:\n{lines}", **result)
     module.display(*result["table"])
     return result
 
 
-def _list_missing(link: MeshLink, params: Mapping[str, Any]) -> list[str]:
+def _list_missing(link: MeshLink, spec: MeshInfoSpec) -> list[str]:
     """Return the problems of a connection, and with the option ``wait_for_probes`` also its unprobed nodes."""
-    return [*link.problems, *(link.unprobed if params["wait_for_probes"] else ())]
+    return [*link.problems, *(link.unprobed if spec.wait_for_probes else ())]
 
 
-def read_mesh(params: Mapping[str, Any]) -> tuple[list[MeshLink], dict[str, Any]]:
+def read_mesh(spec: MeshInfoSpec) -> tuple[list[MeshLink], dict[str, Any]]:
     """Query all clusters of the mesh that are not marked, and return their connections and the module's result.
 
     There is one connection for each pair of clusters and direction. A cluster that does not respond causes no error:
     its facts only have the key ``problem``.
     """
-    contexts = Contexts(params, by="name")
-    members, marked = get_mesh_members(contexts, contexts.client(contexts.control), params["operator_namespace"])
+    contexts = Contexts(spec, by="name")
+    members, marked = get_mesh_members(contexts, contexts.client(contexts.control), spec.operator_namespace)
 
     def query(name: str) -> MeshState:
         client = contexts.client(name)
-        return read_mesh_state(client, params["namespace"], params["request_timeout"], params["deadline"] - _MARGIN)
+        return read_mesh_state(client, spec.namespace, spec.request_timeout, spec.deadline - _MARGIN)
 
-    answers, problems = query_all([member.context for member in members], query, params["deadline"])
+    answers, problems = query_all([member.context for member in members], query, spec.deadline)
     failed: dict[str, MeshState] = {name: {"problem": get_reason(problem)} for name, problem in problems.items()}
     facts = {**answers, **failed}
     links = make_links(members, facts)
@@ -299,7 +252,7 @@ def _format_cell(link: MeshLink) -> str:
 
 def main() -> None:
     """Run this Ansible module in a process of its own, for tasks that cannot run inside ansible-playbook."""
-    run_module(ARGUMENT_SPEC, run)
+    run_module(MeshInfoSpec, run)
 
 
 if __name__ == "__main__":

@@ -23,29 +23,10 @@ description:
   - Clusters whose Cilium is not managed by this collection are not changed. A warning lists them.
   - No chart is needed, and the role cluster_mesh makes the same lists.
 extends_documentation_fragment:
-  - kubeblocks.multicluster._auth
-  - kubeblocks.multicluster._contexts
-  - kubeblocks.multicluster._lease
+  - kubeblocks.multicluster._options.mesh_peers
+  - kubeblocks.multicluster._options
   - kubeblocks.multicluster._attributes
   - kubeblocks.multicluster._attributes.writes
-options:
-  state:
-    description:
-      - V(disconnected) disconnects dead clusters and reconnects returned ones. Those with members that were given up in
-        a restore stay as they are.
-      - V(connected) only reconnects returned ones. First it stops members that were given up in a restore.
-    type: str
-    default: disconnected
-    choices: [disconnected, connected]
-  assume_dead:
-    description: Contexts to treat as marked and dead in check mode. Ignored otherwise.
-    type: list
-    elements: str
-    default: []
-  deadline:
-    description: Seconds to wait for the response of a cluster.
-    type: float
-    default: 20.0
 """
 
 EXAMPLES = r"""
@@ -100,7 +81,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._cluster_m
     find_disconnected,
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._cluster_mesh.rules import peers as rules
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._contexts import CONTEXTS_OPTION, Contexts
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._contexts import Contexts
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._engines import dismiss_member
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.engine import prepare_return
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._execute import run_module
@@ -118,19 +99,11 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblock
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.former_members import (
     stop_former_members,
 )
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import AUTH_OPTIONS, Module
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._run_lock import LEASE_OPTIONS
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.network import MeshPeersSpec
 
 DISCONNECTED = "disconnected"
 CONNECTED = "connected"
-ARGUMENT_SPEC: dict[str, Any] = {
-    **AUTH_OPTIONS,
-    **LEASE_OPTIONS,
-    "contexts": CONTEXTS_OPTION,
-    "state": {"type": "str", "default": DISCONNECTED, "choices": [DISCONNECTED, CONNECTED]},
-    "assume_dead": {"type": "list", "elements": "str", "default": []},
-    "deadline": {"type": "float", "default": 20.0},
-}
 # This Secret has each entry that was removed from a peer list, under the key "<name of the list>.<key of the entry>".
 KEPT_SECRET = "kubeblocks-multicluster-peers"  # noqa: S105 - the name of a Secret
 _SECRETS = f"/api/v1/namespaces/{NAMESPACE}/secrets"
@@ -170,7 +143,7 @@ class PeerChanges:
         ]
 
 
-def run(module: Module) -> dict[str, Any]:
+def run(module: Module[MeshPeersSpec]) -> dict[str, Any]:
     """Remove dead clusters from Cilium's peer lists in the other clusters, and restore those that have returned.
 
     With the state ``connected``, no further cluster is removed. Former members, and members that a restore has given
@@ -180,21 +153,19 @@ def run(module: Module) -> dict[str, Any]:
     ``returned``, or have an ``outdated`` Helm release. Raises ModuleError with every cluster that failed, after all
     others were updated.
     """
-    params, control_plane = module.params, module.client()
-    contexts = Contexts(params, by="name")
-    members, _marked = get_mesh_members(contexts, control_plane, params["operator_namespace"])
+    spec, control_plane = module.spec, module.client()
+    contexts = Contexts(spec, by="name")
+    members, _marked = get_mesh_members(contexts, control_plane, spec.operator_namespace)
     names = {name: config.cluster for name, entry in contexts.items() if (config := make_mesh_config(entry)).id}
-    assume_dead = params["assume_dead"] if module.check_mode else ()
-    is_connecting, aside = params["state"] == CONNECTED, list[str]()
+    assume_dead = spec.assume_dead if module.check_mode else ()
+    is_connecting, aside = spec.state == CONNECTED, list[str]()
     if is_connecting:
         # This comes before the clusters are connected again, or these members would respond to clients with old data.
-        clients = Contexts(params).clients()
+        clients = Contexts(spec).clients()
         stop_former_members(module, control_plane, clients, dismiss_member)
         aside = prepare_return(module, control_plane, clients)
-    disconnected, returned = find_disconnected(
-        control_plane, params["operator_namespace"], contexts, names, assume_dead
-    )
-    record = read_record(control_plane, params["operator_namespace"]) or {}
+    disconnected, returned = find_disconnected(control_plane, spec.operator_namespace, contexts, names, assume_dead)
+    record = read_record(control_plane, spec.operator_namespace) or {}
     reachable = dict.fromkeys([*(member.context for member in members), *returned])
     managed = [name for name in reachable if name not in disconnected and is_managed(contexts[name])]
     # The state "connected" disconnects no cluster, because a cluster that only responds slowly would count as dead.
@@ -211,7 +182,7 @@ def run(module: Module) -> dict[str, Any]:
             client, [names[each] for each in returned if each != name]
         )
 
-    answers, problems = query_all(managed, update, params["deadline"])
+    answers, problems = query_all(managed, update, spec.deadline)
     changes = [change for cluster_changes, _outdated in answers.values() for change in cluster_changes]
     outdated = [name for name, (_changes, is_outdated) in answers.items() if is_outdated and name not in returned]
     _add_warnings(
@@ -230,7 +201,7 @@ def run(module: Module) -> dict[str, Any]:
 
 
 def _add_warnings(
-    module: Module,
+    module: Module[MeshPeersSpec],
     outdated: Sequence[str],
     returned: Sequence[str],
     unmanaged: Sequence[str],
@@ -349,7 +320,7 @@ def _make_pod(name: str, disconnected: str) -> dict[str, Any]:
 
 def main() -> None:
     """Run this Ansible module in a process of its own, for tasks that cannot run inside ansible-playbook."""
-    run_module(ARGUMENT_SPEC, run)
+    run_module(MeshPeersSpec, run)
 
 
 if __name__ == "__main__":

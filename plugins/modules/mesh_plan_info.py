@@ -16,62 +16,10 @@ description:
     problems. Nothing is written.
   - Does not query clusters that are marked as unavailable. Dead ones are not in the lists of peers.
 extends_documentation_fragment:
-  - kubeblocks.multicluster._contexts
+  - kubeblocks.multicluster._options.mesh_plan_info
+  - kubeblocks.multicluster._options
   - kubeblocks.multicluster._attributes
   - kubeblocks.multicluster._attributes.info
-options:
-  operator_namespace:
-    description: Namespace of the operator, which has the record of marks.
-    type: str
-    default: kb-system
-  certificates:
-    description:
-      - Who signs the certificates of the mesh APIs.
-      - V(certgen) is Cilium's own Job. V(managed) is the module M(kubeblocks.multicluster.mesh_certificates), for
-        clusters that cannot pull the Job's image.
-    type: str
-    default: certgen
-    choices: [certgen, managed]
-  cache_ttl:
-    description:
-      - How long backends of an unreachable cluster are kept. From Cilium 1.19 on.
-      - With C(0s), Cilium's default, about half of the requests to a global Service fail while a cluster is dead.
-    type: str
-    default: 60s
-  image_registry:
-    description: Registry of Cilium's images.
-    type: str
-    default: quay.io
-  image_digests:
-    description: Whether images are pinned by digest.
-    type: bool
-    default: true
-  hubble:
-    description: Whether to enable Hubble. It needs O(certificates=certgen).
-    type: bool
-    default: true
-  service_annotations:
-    description: Annotations of the mesh API's Service, such as those of a cloud's load balancer.
-    type: dict
-    default: {}
-  hosts:
-    description: Inventory hosts whose Cilium this run installs or updates.
-    type: list
-    elements: str
-    default: []
-  accept:
-    description: Ids of findings to accept.
-    type: list
-    elements: str
-    default: []
-  request_timeout:
-    description: Seconds that one request may take.
-    type: float
-    default: 5.0
-  deadline:
-    description: Seconds to wait for the response of a cluster.
-    type: float
-    default: 30.0
 """
 
 EXAMPLES = r"""
@@ -136,6 +84,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._cluster_m
     ClusterFacts,
     check_mesh,
     get_configured_peers,
+    is_managed,
     list_mesh_contexts,
     make_mesh_config,
     query_clusters,
@@ -156,44 +105,28 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._cluster_m
     MINORS,
     parse_release_minor,
 )
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._contexts import CONTEXTS_OPTION, Contexts
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._contexts import Contexts
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._execute import run_module
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._findings.finding import select_blocking
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ModuleError
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.marks import read_unavailable_contexts
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
-
-ARGUMENT_SPEC: dict[str, Any] = {
-    "contexts": CONTEXTS_OPTION,
-    "operator_namespace": {"type": "str", "default": "kb-system"},
-    "certificates": {"type": "str", "default": mesh_values.CERTGEN, "choices": ["certgen", "managed"]},
-    "cache_ttl": {"type": "str", "default": "60s"},
-    "image_registry": {"type": "str", "default": "quay.io"},
-    "image_digests": {"type": "bool", "default": True},
-    "hubble": {"type": "bool", "default": True},
-    "service_annotations": {"type": "dict", "default": {}},
-    "hosts": {"type": "list", "elements": "str", "default": []},
-    "accept": {"type": "list", "elements": "str", "default": []},
-    "request_timeout": {"type": "float", "default": 5.0},
-    "deadline": {"type": "float", "default": 30.0},
-}
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.network import MeshPlanSpec
 
 
-def run(module: Module) -> dict[str, Any]:
+def run(module: Module[MeshPlanSpec]) -> dict[str, Any]:
     """Check all clusters of the mesh, and return the Helm release of Cilium that each should have.
 
     Nothing is written. Returns the ``plan`` by inventory host, the host that is ``updated_first``,
     ``first_was_updated``, ``findings``, ``marked`` and ``disconnected``. Raises ModuleError with all findings that must
     be fixed before anything is written. Other findings are warnings.
     """
-    params = module.params
-    contexts = Contexts(params, by="name")
-    clusters, marked, disconnected = _query_clusters(params, contexts)
+    spec = module.spec
+    contexts = Contexts(spec, by="name")
+    clusters, marked, disconnected = _query_clusters(spec, contexts)
     # Findings of marked contexts do not prevent the other clusters from being connected.
-    findings = [
-        entry for entry in check_mesh(contexts, clusters, params["certificates"]) if entry.subject not in marked
-    ]
-    blocking_findings = select_blocking(findings, params["accept"])
+    findings = [entry for entry in check_mesh(contexts, clusters, spec.certificates) if entry.subject not in marked]
+    blocking_findings = select_blocking(findings, spec.accept)
     result: dict[str, Any] = {
         "findings": [entry.as_dict() for entry in findings],
         "marked": marked,
@@ -207,16 +140,16 @@ def run(module: Module) -> dict[str, Any]:
     for entry in findings:
         module.warn(str(entry))
     settings = mesh_values.Settings(
-        params["certificates"],
-        params["cache_ttl"],
-        params["image_registry"],
-        params["image_digests"],
-        params["hubble"],
-        params["service_annotations"],
+        spec.certificates,
+        spec.cache_ttl,
+        spec.image_registry,
+        spec.image_digests,
+        spec.hubble,
+        spec.service_annotations,
     )
     configs = {name: make_mesh_config(entry) for name, entry in contexts.items()}
     plan = make_plan(configs, select_answered(clusters), settings, disconnected, marked)
-    managed = [name for name in plan if name in params["hosts"] and contexts[name]["mesh"].get("manage") is not False]
+    managed = [name for name in plan if name in spec.hosts and is_managed(contexts[name])]
     planned = {name: plan[name]["version"] for name in managed}
     installed = {name: (clusters[name]["cilium"] or {}).get("version", "") for name in managed}
     first = choose_first_update(planned, installed, contexts.control)
@@ -283,18 +216,18 @@ def get_known_addresses(cluster: str, ciliums: Sequence[Mapping[str, Any] | None
     return sorted({address for entry in entries for address in entry.get("ips") or []})
 
 
-def _query_clusters(params: Mapping[str, Any], contexts: Contexts) -> tuple[ClusterFacts, list[str], list[str]]:
+def _query_clusters(spec: MeshPlanSpec, contexts: Contexts) -> tuple[ClusterFacts, list[str], list[str]]:
     """Return the facts of each cluster in the mesh, the marked hosts, and the disconnected hosts.
 
     A marked cluster is only queried if it has returned, and is left out if that fails. Nothing is written there, but
     the other clusters need its addresses.
     """
     control_plane, members = contexts.client(contexts.control), list_mesh_contexts(contexts)
-    unavailable = read_unavailable_contexts(control_plane, params["operator_namespace"])
-    marked = [name for name, entry in contexts.items() if entry["context"] in unavailable]
-    disconnected, returned = find_disconnected(control_plane, params["operator_namespace"], contexts, members)
+    unavailable = read_unavailable_contexts(control_plane, spec.operator_namespace)
+    marked = [name for name, entry in contexts.items() if entry.context in unavailable]
+    disconnected, returned = find_disconnected(control_plane, spec.operator_namespace, contexts, members)
     queried = [name for name in members if name not in marked or name in returned]
-    clusters = query_clusters(contexts, queried, params["deadline"])
+    clusters = query_clusters(contexts, queried, spec.deadline)
     return (
         {name: entry for name, entry in clusters.items() if name not in returned or "problem" not in entry},
         marked,
@@ -304,7 +237,7 @@ def _query_clusters(params: Mapping[str, Any], contexts: Contexts) -> tuple[Clus
 
 def main() -> None:
     """Run this Ansible module in a process of its own, for tasks that cannot run inside ansible-playbook."""
-    run_module(ARGUMENT_SPEC, run)
+    run_module(MeshPlanSpec, run)
 
 
 if __name__ == "__main__":

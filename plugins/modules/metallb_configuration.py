@@ -22,84 +22,10 @@ description:
     before 0.15.3 does not report the former.
   - Deletes objects of this collection that are no longer needed.
 extends_documentation_fragment:
-  - kubeblocks.multicluster._auth
-  - kubeblocks.multicluster._contexts
+  - kubeblocks.multicluster._options.metallb_configuration
+  - kubeblocks.multicluster._options
   - kubeblocks.multicluster._attributes
   - kubeblocks.multicluster._attributes.writes
-options:
-  contexts:
-    required: false
-    default: []
-  namespace:
-    description: Namespace of MetalLB.
-    type: str
-    default: metallb-system
-  pool:
-    description: Name of the pool and of its layer 2 announcement.
-    type: str
-    default: kubeblocks
-  addresses:
-    description: Ranges of the pool, each a CIDR or C(first-last).
-    type: list
-    elements: str
-    required: true
-  auto_assign:
-    description: Whether Services without a pool get addresses from this one.
-    type: bool
-    default: true
-  avoid_buggy_ips:
-    description: Whether to skip addresses that end with 0 or 255.
-    type: bool
-    default: false
-  layer2:
-    description: Whether to announce the addresses by layer 2 (ARP, NDP).
-    type: bool
-    default: true
-  interfaces:
-    description: Interfaces for layer 2 announcements. Empty for all.
-    type: list
-    elements: str
-    default: []
-  bgp_peers:
-    description: BGP peers of the nodes.
-    type: list
-    elements: dict
-    default: []
-    suboptions:
-      name: {description: Name of the object., type: str, required: true}
-      my_asn: {description: AS number of the nodes., type: int, required: true}
-      peer_asn: {description: AS number of the peer., type: int, required: true}
-      peer_address: {description: Address of the peer., type: str, required: true}
-      peer_port: {description: Port of the peer., type: int, default: 179}
-      source_address: {description: Address to connect from., type: str}
-      hold_time: {description: 'Hold time, such as V(90s).', type: str}
-      keepalive_time: {description: 'Keepalive time, such as V(30s).', type: str}
-      router_id: {description: Router ID of the nodes., type: str}
-      ebgp_multi_hop: {description: Whether the peer is more than one hop away., type: bool, default: false}
-      bfd_profile: {description: Name of a BFDProfile. Only the FRR modes know it., type: str}
-      password_secret: {description: 'Name of a Secret of type C(kubernetes.io/basic-auth).', type: str}
-      node_selectors: {description: Label selectors of the nodes that connect., type: list, elements: dict, default: []}
-  bgp_advertisements:
-    description: BGP announcements of the pool. Empty for none.
-    type: list
-    elements: dict
-    default: []
-    suboptions:
-      name: {description: Name of the object., type: str, required: true}
-      aggregation_length: {description: Prefix length of IPv4., type: int}
-      aggregation_length_v6: {description: Prefix length of IPv6., type: int}
-      local_pref: {description: Local preference., type: int}
-      communities: {description: BGP communities., type: list, elements: str, default: []}
-      peers: {description: Names of the peers. Empty for all., type: list, elements: str, default: []}
-      node_selectors: {description: Label selectors of the announcing nodes., type: list, elements: dict, default: []}
-  wait_timeout:
-    description: Seconds to wait for the webhook, and for MetalLB to accept its configuration.
-    type: int
-    default: 120
-  wait_sleep:
-    description: Seconds between two checks.
-    type: float
-    default: 1.0
 """
 
 EXAMPLES = r"""
@@ -166,46 +92,9 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.wait
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.services import (
     get_load_balancer_addresses,
 )
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import AUTH_OPTIONS, Module
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.network import MetallbSpec
 
-_PEER_OPTIONS: dict[str, Any] = {
-    "name": {"type": "str", "required": True},
-    "my_asn": {"type": "int", "required": True},
-    "peer_asn": {"type": "int", "required": True},
-    "peer_address": {"type": "str", "required": True},
-    "peer_port": {"type": "int", "default": 179},
-    "source_address": {"type": "str"},
-    "hold_time": {"type": "str"},
-    "keepalive_time": {"type": "str"},
-    "router_id": {"type": "str"},
-    "ebgp_multi_hop": {"type": "bool", "default": False},
-    "bfd_profile": {"type": "str"},
-    "password_secret": {"type": "str", "no_log": False},
-    "node_selectors": {"type": "list", "elements": "dict", "default": []},
-}
-_ADVERTISEMENT_OPTIONS: dict[str, Any] = {
-    "name": {"type": "str", "required": True},
-    "aggregation_length": {"type": "int"},
-    "aggregation_length_v6": {"type": "int"},
-    "local_pref": {"type": "int"},
-    "communities": {"type": "list", "elements": "str", "default": []},
-    "peers": {"type": "list", "elements": "str", "default": []},
-    "node_selectors": {"type": "list", "elements": "dict", "default": []},
-}
-ARGUMENT_SPEC: dict[str, Any] = {
-    **AUTH_OPTIONS,
-    "namespace": {"type": "str", "default": "metallb-system"},
-    "pool": {"type": "str", "default": "kubeblocks"},
-    "addresses": {"type": "list", "elements": "str", "required": True},
-    "auto_assign": {"type": "bool", "default": True},
-    "avoid_buggy_ips": {"type": "bool", "default": False},
-    "layer2": {"type": "bool", "default": True},
-    "interfaces": {"type": "list", "elements": "str", "default": []},
-    "bgp_peers": {"type": "list", "elements": "dict", "default": [], "options": _PEER_OPTIONS},
-    "bgp_advertisements": {"type": "list", "elements": "dict", "default": [], "options": _ADVERTISEMENT_OPTIONS},
-    "wait_timeout": {"type": "int", "default": 120},
-    "wait_sleep": {"type": "float", "default": 1.0},
-}
 _KINDS = ((V1, "IPAddressPool"), (V2, "BGPPeer"), (V1, "L2Advertisement"), (V1, "BGPAdvertisement"))
 # These mean that the webhook has no endpoint or certificate yet, or that the API server does not serve the kind yet.
 _RETRY_STATUSES = (0, 404, 500, 503)
@@ -214,23 +103,23 @@ _RETRY_STATUSES = (0, 404, 500, 503)
 _SETTLE_SECONDS = 5.0
 
 
-def run(module: Module) -> dict[str, Any]:
+def run(module: Module[MetallbSpec]) -> dict[str, Any]:
     """Apply MetalLB's address pool, announcements and BGP peers, and wait until MetalLB reports that they are valid.
 
     Objects of this collection that are no longer desired are deleted. Returns ``changed``, ``objects``, the ``states``
     of the controller and the speakers, and the use of the ``pools``. Raises ModuleError if an object belongs to
     somebody else, if an address in use would leave the pool, or if MetalLB does not accept the configuration in time.
     """
-    params, client = module.params, module.client()
-    desired = make_objects(params)
+    spec, client = module.spec, module.client()
+    desired = make_objects(spec)
     observed = [client.get(object_path(body)) for body in desired]
     require_own_objects(client.context, observed)
     changes = plan_changes(observed, desired, FIELD_MANAGER)
-    superfluous = _find_superfluous(client, params, desired)
+    superfluous = _find_superfluous(client, spec, desired)
     _require_unused_addresses(
-        client, params, [body for body in observed if body] + [removal.observed for removal in superfluous]
+        client, spec, [body for body in observed if body] + [removal.observed for removal in superfluous]
     )
-    before = _read_check_times(client, params["namespace"]) if changes or superfluous else {}
+    before = _read_check_times(client, spec.namespace) if changes or superfluous else {}
     if changes:
         _wait_for_webhook(module, client, changes)
     if not module.check_mode:
@@ -241,13 +130,11 @@ def run(module: Module) -> dict[str, Any]:
     states = [] if module.check_mode else _wait_until_valid(module, client, before)
     return summarize_steps([*changes, *superfluous]) | {
         "states": states,
-        "pools": _read_pools(client, params["namespace"]),
+        "pools": _read_pools(client, spec.namespace),
     }
 
 
-def _require_unused_addresses(
-    client: Client, params: Mapping[str, Any], own_objects: Sequence[Mapping[str, Any]]
-) -> None:
+def _require_unused_addresses(client: Client, spec: MetallbSpec, own_objects: Sequence[Mapping[str, Any]]) -> None:
     """Raise ModuleError if a load balancer has an address that would be removed from this collection's pools.
 
     MetalLB would replace such addresses at once, including those of members. ``own_objects`` are the MetalLB objects
@@ -256,14 +143,14 @@ def _require_unused_addresses(
     old_addresses = [
         text for body in own_objects if body["kind"] == "IPAddressPool" for text in body["spec"].get("addresses", [])
     ]
-    if not set(old_addresses) - set(params["addresses"]):
+    if not set(old_addresses) - set(spec.addresses):
         return
     services = [body for body in client.list("/api/v1/services") if body["spec"].get("type") == "LoadBalancer"]
     in_use = {
         f"{body['metadata']['namespace']}/{body['metadata']['name']} {address}"
         for body in services
         for address in get_load_balancer_addresses(body)
-        if is_in_ranges(address, old_addresses) and not is_in_ranges(address, params["addresses"])
+        if is_in_ranges(address, old_addresses) and not is_in_ranges(address, spec.addresses)
     }
     if in_use:
         raise ModuleError(
@@ -274,7 +161,7 @@ def _require_unused_addresses(
         )
 
 
-def _find_superfluous(client: Client, params: Mapping[str, Any], desired: Sequence[Mapping[str, Any]]) -> list[Removal]:
+def _find_superfluous(client: Client, spec: MetallbSpec, desired: Sequence[Mapping[str, Any]]) -> list[Removal]:
     """Return a removal for each MetalLB object of this collection that is no longer desired.
 
     Objects that refer to others come first.
@@ -283,19 +170,19 @@ def _find_superfluous(client: Client, params: Mapping[str, Any], desired: Sequen
     label = ",".join(f"{key}={value}" for key, value in OWN_LABELS.items())
     removals = []
     for version, kind in reversed(_KINDS):
-        for item in client.list(collection_path(version, kind, params["namespace"]), labels=label):
+        for item in client.list(collection_path(version, kind, spec.namespace), labels=label):
             if (kind, item["metadata"]["name"]) not in names:
                 removals.append(Removal({**item, "apiVersion": version, "kind": kind}))
     return removals
 
 
-def _wait_for_webhook(module: Module, client: Client, changes: Sequence[Change]) -> None:
+def _wait_for_webhook(module: Module[MetallbSpec], client: Client, changes: Sequence[Change]) -> None:
     """Repeat a dry run of these changes until MetalLB's webhook accepts them.
 
     Raises ModuleError with all objects that the webhook rejects, or if it does not respond in time. Check mode tries
     once, and allows a webhook that does not respond.
     """
-    timeout = module.params["wait_timeout"]
+    timeout = module.spec.wait_timeout
 
     def refused() -> list[str]:
         problems: list[ApiError] = []
@@ -312,12 +199,12 @@ def _wait_for_webhook(module: Module, client: Client, changes: Sequence[Change])
     subject = f"{client.context}: waiting for MetalLB's webhook"
     # In check mode MetalLB may not be installed yet.
     reasons = wait_until(
-        refused, 0 if module.check_mode else timeout, module.display, subject=subject, pause=module.params["wait_sleep"]
+        refused, 0 if module.check_mode else timeout, module.display, subject=subject, pause=module.spec.wait_sleep
     )
     if reasons and not module.check_mode:
         raise ModuleError(
             f"{client.context}: cannot apply MetalLB's configuration: its webhook does not respond after {timeout} "
-            f"s: {reasons[0]}. Check the controller's log in {module.params['namespace']}, then run again."
+            f"s: {reasons[0]}. Check the controller's log in {module.spec.namespace}, then run again."
         )
 
 
@@ -327,14 +214,14 @@ def _read_check_times(client: Client, namespace: str) -> dict[str, str]:
     return {state["name"]: state["at"] for state in map(_parse_state, states)}
 
 
-def _wait_until_valid(module: Module, client: Client, before: Mapping[str, str]) -> list[dict[str, str]]:
+def _wait_until_valid(module: Module[MetallbSpec], client: Client, before: Mapping[str, str]) -> list[dict[str, str]]:
     """Wait until the controller and the speakers report a valid configuration, and return their states.
 
     The list is empty before MetalLB 0.15.3, which reports no states. ``before`` has the times of the last checks before
     this run wrote anything, whose results are out of date. Raises ModuleError after the timeout.
     """
-    began, timeout = time.monotonic(), module.params["wait_timeout"]
-    path = f"/apis/{V1}/namespaces/{module.params['namespace']}/configurationstates"
+    began, timeout = time.monotonic(), module.spec.wait_timeout
+    path = f"/apis/{V1}/namespaces/{module.spec.namespace}/configurationstates"
     states: list[dict[str, str]] = []
 
     def missing() -> list[str]:
@@ -343,9 +230,7 @@ def _wait_until_valid(module: Module, client: Client, before: Mapping[str, str])
         return _list_missing(states, before if time.monotonic() - began < _SETTLE_SECONDS else {}) if answer else []
 
     subject = f"{client.context}: waiting for MetalLB"
-    if missing_lines := wait_until(
-        missing, timeout, module.display, subject=subject, pause=module.params["wait_sleep"]
-    ):
+    if missing_lines := wait_until(missing, timeout, module.display, subject=subject, pause=module.spec.wait_sleep):
         raise ModuleError(
             f"{client.context}: MetalLB has not accepted its configuration after {timeout} s: "
             f"{'; '.join(missing_lines)}. Fix it, then run again."
@@ -407,7 +292,7 @@ def _sum_addresses(item: Mapping[str, Any], what: str) -> int:
 
 def main() -> None:
     """Run this Ansible module in a process of its own, for tasks that cannot run inside ansible-playbook."""
-    run_module(ARGUMENT_SPEC, run)
+    run_module(MetallbSpec, run)
 
 
 if __name__ == "__main__":

@@ -14,26 +14,10 @@ description:
   - Compares definitions with the objects in the cluster. Fields that are not in the definition are ignored.
   - So the following task needs to apply only the objects that differ.
 extends_documentation_fragment:
-  - kubeblocks.multicluster._auth
-  - kubeblocks.multicluster._contexts
+  - kubeblocks.multicluster._options.object_drift_info
+  - kubeblocks.multicluster._options
   - kubeblocks.multicluster._attributes
   - kubeblocks.multicluster._attributes.info
-options:
-  contexts:
-    required: false
-    default: []
-  definitions:
-    description:
-      - The desired objects. Supported are Namespace, Secret, ConfigMap, Service, ServiceAccount, ClusterRole,
-        ClusterRoleBinding, CustomResourceDefinition, Lease and KubeBlocks' Cluster.
-    type: list
-    elements: dict
-    required: true
-  name_control_plane:
-    description: Whether the definition of the operator's namespace gets the UID of the control plane in O(contexts), as
-      an annotation. Other control planes refuse this data plane then.
-    type: bool
-    default: false
 """
 
 EXAMPLES = r"""
@@ -87,26 +71,21 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblock
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.context_record import (
     CONTROL_PLANE_ANNOTATION,
 )
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import AUTH_OPTIONS, Module
-
-ARGUMENT_SPEC: dict[str, Any] = {
-    **AUTH_OPTIONS,
-    "definitions": {"type": "list", "elements": "dict", "required": True},
-    "name_control_plane": {"type": "bool", "default": False},
-}
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.installation import DriftSpec
 
 
-def run(module: Module) -> dict[str, Any]:
+def run(module: Module[DriftSpec]) -> dict[str, Any]:
     """Compare each of the option ``definitions`` with its object in the cluster, and return those that differ.
 
     Returns the ``drifted`` definitions, those of them that are ``applicable`` in check mode, the ``differences`` in
     words, and with ``contexts`` the ``identity`` of the cluster. Raises ModuleError for a kind that is not supported,
     and if an existing binding has another ``roleRef``, which cannot be changed.
     """
-    client, definitions = module.client(), module.params["definitions"]
-    identity = describe_identity(module) if module.params["contexts"] else {}
-    if module.params["name_control_plane"] and (uid := identity.get("control_plane_uid")):
-        definitions = [_name_control_plane(body, module.params["operator_namespace"], uid) for body in definitions]
+    client, definitions = module.client(), module.spec.definitions
+    identity = describe_identity(module) if module.spec.contexts else {}
+    if module.spec.name_control_plane and (uid := identity.get("control_plane_uid")):
+        definitions = [_name_control_plane(body, module.spec.operator_namespace, uid) for body in definitions]
     for body in definitions:
         if (body.get("apiVersion"), body.get("kind")) not in KINDS:
             raise ModuleError(
@@ -157,7 +136,7 @@ def _describe_difference(observed: dict[str, Any] | None, desired: dict[str, Any
 
 def main() -> None:
     """Run this Ansible module in a process of its own, for tasks that cannot run inside ansible-playbook."""
-    run_module(ARGUMENT_SPEC, run)
+    run_module(DriftSpec, run)
 
 
 if __name__ == "__main__":

@@ -27,32 +27,10 @@ description:
   - Contexts that are no longer in the inventory keep their entries while the operator uses them, because it does not
     start without.
 extends_documentation_fragment:
-  - kubeblocks.multicluster._auth
-  - kubeblocks.multicluster._contexts
-  - kubeblocks.multicluster._lease
+  - kubeblocks.multicluster._options.operator_contexts
+  - kubeblocks.multicluster._options
   - kubeblocks.multicluster._attributes
   - kubeblocks.multicluster._attributes.writes
-options:
-  state:
-    description:
-      - Use V(present) before the operator's Helm release is updated.
-      - Use V(pruned) afterwards. It deletes marks and credentials of contexts that the operator no longer uses, so that
-        a later failover does not count them. Without a Deployment of the operator it changes nothing.
-    type: str
-    default: present
-    choices: [present, pruned]
-  secret:
-    description: Name of the Secret.
-    type: str
-    default: kubeblocks-contexts
-  service_account:
-    description: Name of the operator's ServiceAccount on the data planes.
-    type: str
-    default: kubeblocks-operator
-  token_seconds:
-    description: Lifetime of a new token in seconds. The API server may grant less.
-    type: int
-    default: 31536000
 """
 
 EXAMPLES = r"""
@@ -101,7 +79,6 @@ credentials:
 from dataclasses import replace
 from typing import Any
 
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._contexts import CONTEXTS_OPTION
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._execute import RunFunction, run_module
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._failover.removed_contexts import (
     delete_removed_contexts,
@@ -112,33 +89,24 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblock
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.operator_secret import (
     update_credentials,
 )
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import AUTH_OPTIONS, Module, join_results
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._run_lock import LEASE_OPTIONS, hold_lock
-
-ARGUMENT_SPEC: dict[str, Any] = {
-    **AUTH_OPTIONS,
-    **LEASE_OPTIONS,
-    "contexts": CONTEXTS_OPTION,
-    "state": {"type": "str", "default": "present", "choices": ["present", "pruned"]},
-    "secret": {"type": "str", "default": "kubeblocks-contexts", "no_log": False},
-    "service_account": {"type": "str", "default": "kubeblocks-operator"},
-    "token_seconds": {"type": "int", "default": 365 * 24 * 3600, "no_log": False},
-}
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module, join_results
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._run_lock import hold_lock
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.installation import OperatorContextsSpec
 
 
-def run(module: Module) -> dict[str, Any]:
+def run(module: Module[OperatorContextsSpec]) -> dict[str, Any]:
     """Update the record of contexts, and then the Secret with the operator's kubeconfig and tokens.
 
     The record comes first, because only a recorded cluster may create a token. With the state ``pruned``, this instead
     deletes the marks and credentials of contexts that the operator no longer uses. RETURN describes the result. Raises
     ModuleError if a context leads to another cluster than recorded, or if a new context does not respond.
     """
-    if module.params["state"] == "pruned":
+    if module.spec.state == "pruned":
         return _change_with_lock(module, delete_removed_contexts)
     return join_results(_change_with_lock(module, update_record), update_credentials(module))
 
 
-def _change_with_lock(module: Module, change: RunFunction) -> dict[str, Any]:
+def _change_with_lock(module: Module[OperatorContextsSpec], change: RunFunction) -> dict[str, Any]:
     """Call ``change`` in check mode, and again for real under the Lease if it would change something.
 
     Returns the result of the last call. In check mode there is only the first call.
@@ -146,13 +114,13 @@ def _change_with_lock(module: Module, change: RunFunction) -> dict[str, Any]:
     planned = change(replace(module, check_mode=True))
     if module.check_mode or not planned["changed"]:
         return planned
-    with hold_lock(module, module.client(), module.params["operator_namespace"], []):
+    with hold_lock(module, module.client(), module.spec.operator_namespace, []):
         return change(module)  # it reads everything again, because another run may just have ended
 
 
 def main() -> None:
     """Run this Ansible module in a process of its own, for tasks that cannot run inside ansible-playbook."""
-    run_module(ARGUMENT_SPEC, run)
+    run_module(OperatorContextsSpec, run)
 
 
 if __name__ == "__main__":

@@ -16,36 +16,10 @@ description:
   - The state of the members comes from themselves, the operator's view from KubeBlocks.
   - Also shows the etcd of a PostgreSQL.
 extends_documentation_fragment:
-  - kubeblocks.multicluster._contexts
-  - kubeblocks.multicluster._members
+  - kubeblocks.multicluster._options.status_info
+  - kubeblocks.multicluster._options
   - kubeblocks.multicluster._attributes
   - kubeblocks.multicluster._attributes.info
-options:
-  others:
-    description: More databases, as namespace/name.
-    type: list
-    elements: str
-    default: []
-  everything:
-    description: Whether to show all other databases of the control plane too, and to say that they are not in the inventory.
-    type: bool
-    default: false
-  operator_namespace:
-    description: Namespace of the operator.
-    type: str
-    default: kb-system
-  operator_release:
-    description: Name of the operator's Helm release.
-    type: str
-    default: kubeblocks
-  secret:
-    description: Name of the Secret with the operator's tokens.
-    type: str
-    default: kubeblocks-contexts
-  request_timeout:
-    description: Seconds that one request may take.
-    type: float
-    default: 5.0
 """
 
 EXAMPLES = r"""
@@ -81,41 +55,29 @@ import socket
 from typing import Any
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._execute import run_module
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.members import (
-    MEMBERS_OPTIONS,
-)
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._run import get_user
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.checks import StatusSpec
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._status.observe import Connections, observe
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._status.report import describe
 
-ARGUMENT_SPEC: dict[str, Any] = {
-    **MEMBERS_OPTIONS,
-    "others": {"type": "list", "elements": "str", "default": []},
-    "everything": {"type": "bool", "default": False},
-    "operator_namespace": {"type": "str", "default": "kb-system"},
-    "operator_release": {"type": "str", "default": "kubeblocks"},
-    "secret": {"type": "str", "default": "kubeblocks-contexts", "no_log": False},
-    "request_timeout": {"type": "float", "default": 5.0},
-}
 
-
-def run(module: Module) -> dict[str, Any]:
+def run(module: Module[StatusSpec]) -> dict[str, Any]:
     """Query all clusters in parallel, and display the status of the databases with what to do about problems.
 
     A cluster that does not respond is shown as such. Returns ``status_report``, ``overview``, ``table`` and ``login``.
     An unhealthy database is no error here: the report lists it in ``failures``.
     """
-    params = module.params
-    contexts = Connections(params)
-    result = describe(contexts, observe(contexts, params), params["replicas"])
+    spec = module.spec
+    contexts = Connections(spec)
+    result = describe(contexts, observe(contexts, spec), spec.replicas)
     module.display(*result["table"])
     return result | {"login": f"{get_user()}@{socket.gethostname()}"}
 
 
 def main() -> None:
     """Run this Ansible module in a process of its own, for tasks that cannot run inside ansible-playbook."""
-    run_module(ARGUMENT_SPEC, run)
+    run_module(StatusSpec, run)
 
 
 if __name__ == "__main__":

@@ -15,18 +15,10 @@ description:
     settings of one that the data plane has.
   - A copy is never the default class. It follows its original. Volumes that exist keep their settings.
 extends_documentation_fragment:
-  - kubeblocks.multicluster._auth
-  - kubeblocks.multicluster._contexts
+  - kubeblocks.multicluster._options.storage_class_copies
+  - kubeblocks.multicluster._options
   - kubeblocks.multicluster._attributes
   - kubeblocks.multicluster._attributes.writes
-options:
-  contexts:
-    required: false
-    default: []
-  classes:
-    description: The name of each copy, and that of its original.
-    type: dict
-    required: true
 """
 
 EXAMPLES = r"""
@@ -60,23 +52,23 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.owne
     OWN_LABELS,
     require_own_objects,
 )
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import AUTH_OPTIONS, Module
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.installation import StorageClassesSpec
 
-ARGUMENT_SPEC: dict[str, Any] = {**AUTH_OPTIONS, "classes": {"type": "dict", "required": True}}
 _PATH = collection_path("storage.k8s.io/v1", "StorageClass")
 # Annotations with these prefixes belong to the original alone. The others are copied, because they configure some
 # drivers.
 _OF_THE_ORIGINAL = ("storageclass.", "kubectl.kubernetes.io/", "meta.helm.sh/", "argocd.argoproj.io/")
 
 
-def run(module: Module) -> dict[str, Any]:
+def run(module: Module[StorageClassesSpec]) -> dict[str, Any]:
     """Copy each StorageClass in the option ``classes`` to its new name in the task's cluster.
 
     A copy that differs from its original is deleted and created again. Returns ``changed`` and ``objects``. Raises
     ModuleError if an original is missing, or if a class with the name of a copy belongs to somebody else.
     """
     client = module.client()
-    pairs = [(str(name), str(original)) for name, original in module.params["classes"].items() if name != original]
+    pairs = [(str(name), str(original)) for name, original in module.spec.classes.items() if name != original]
     planned = [Change(client.get(f"{_PATH}/{name}"), _make_copy(client, name, original)) for name, original in pairs]
     require_own_objects(client.context, [each.observed for each in planned])
     changes = [each for each in planned if not each.observed or _reduce(each.observed) != _reduce(each.desired)]
@@ -112,7 +104,7 @@ def _reduce(body: Mapping[str, Any]) -> dict[str, Any]:
 
 def main() -> None:
     """Run this Ansible module in a process of its own, for tasks that cannot run inside ansible-playbook."""
-    run_module(ARGUMENT_SPEC, run)
+    run_module(StorageClassesSpec, run)
 
 
 if __name__ == "__main__":

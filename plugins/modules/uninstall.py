@@ -15,30 +15,10 @@ description:
   - A cluster that does not respond is recorded in O(record), and is cleaned by a later run.
   - Deletes nothing if a context leads to another cluster than recorded.
 extends_documentation_fragment:
-  - kubeblocks.multicluster._contexts
-  - kubeblocks.multicluster._database.credentials
-  - kubeblocks.multicluster._lease
+  - kubeblocks.multicluster._options.uninstall
+  - kubeblocks.multicluster._options
   - kubeblocks.multicluster._attributes
   - kubeblocks.multicluster._attributes.writes
-options:
-  level:
-    description: How far to go. Each level includes those before it.
-    type: str
-    default: namespaces
-    choices: [databases, operator, load_balancers, namespaces, cilium]
-  databases: {description: 'Databases to delete with all data, as namespace/name.', type: list, elements: str, default: []}
-  namespaces: {description: More namespaces that C(site) has created for databases., type: list, elements: str, default: []}
-  only_data_planes:
-    description: Clean only the data planes in O(contexts), which the operator must not use any more. Deletes no data.
-    type: bool
-    default: false
-  record: {description: File of this host that says what is left., type: path, required: true}
-  operator_namespace: {description: Namespace of the operator., type: str, default: kb-system}
-  operator_release: {description: Its Helm release., type: str, default: kubeblocks}
-  service_account: {description: Its ServiceAccount in the data planes., type: str, default: kubeblocks-operator}
-  helm_binary: {description: Name or path of helm., type: str, default: helm}
-  request_timeout: {description: Seconds that one request may take., type: float, default: 10.0}
-  wait_timeout: {description: Seconds until a deleted object must be gone., type: int, default: 300}
 """
 
 EXAMPLES = r"""
@@ -59,17 +39,15 @@ from contextlib import AbstractContextManager, nullcontext
 from pathlib import Path
 from typing import Any
 
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._contexts import CONTEXTS_OPTION, Contexts
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._contexts import Contexts
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._coordinators import delete_remains
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._execute import run_module
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ModuleError
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.parallel import query_all
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.context_record import read_record
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.credentials import (
-    CREDENTIALS_SECRET_OPTION,
-)
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._run_lock import LEASE_OPTIONS, hold_lock
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._run_lock import hold_lock
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.operations import UninstallSpec
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._uninstall.journal import (
     Journal,
     read_journal,
@@ -102,42 +80,25 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._uninstall
     OPERATOR,
 )
 
-ARGUMENT_SPEC: dict[str, Any] = {
-    **LEASE_OPTIONS,
-    "contexts": CONTEXTS_OPTION,
-    "credentials_secret": CREDENTIALS_SECRET_OPTION,
-    "level": {"type": "str", "default": NAMESPACES, "choices": list(LEVELS)},
-    "databases": {"type": "list", "elements": "str", "default": []},
-    "namespaces": {"type": "list", "elements": "str", "default": []},
-    "only_data_planes": {"type": "bool", "default": False},
-    "record": {"type": "path", "required": True},
-    "operator_namespace": {"type": "str", "default": "kb-system"},
-    "operator_release": {"type": "str", "default": "kubeblocks"},
-    "service_account": {"type": "str", "default": "kubeblocks-operator"},
-    "helm_binary": {"type": "str", "default": "helm"},
-    "request_timeout": {"type": "float", "default": 10.0},
-    "wait_timeout": {"type": "int", "default": 300},
-}
 
-
-def run(module: Module) -> dict[str, Any]:
+def run(module: Module[UninstallSpec]) -> dict[str, Any]:
     """Delete the databases, and everything else up to the option ``level``, in all clusters that respond.
 
     The file in the option ``record`` remembers what is left for a later run. Returns ``changed``, what was ``deleted``
     by context, and as ``left`` the hosts that need another run. A cluster that does not respond only causes a warning.
     Raises ModuleError if the request is refused, or if something cannot be deleted in a cluster that responds.
     """
-    params, path = module.params, Path(module.params["record"])
-    if params["level"] == CILIUM:
+    spec, path = module.spec, Path(module.spec.record)
+    if spec.level == CILIUM:
         module.display(
             "Without Cilium, no Pod of these clusters has a network, until you install another network plugin."
         )
-        if NO_NETWORK not in params["accept"] and not module.check_mode:
+        if NO_NETWORK not in spec.accept and not module.check_mode:
             refuse([f"to remove Cilium all the same, add -e kubeblocks_accept_once={NO_NETWORK}"])
     journal = read_journal(path)
     plan, journal = find_clusters(module, journal)
-    plan = add_unused_databases(module, plan) if params["only_data_planes"] else add_databases(module, plan, journal)
-    named = [] if params["only_data_planes"] else sorted({*plan.databases, *journal.databases} - {*plan.remaining})
+    plan = add_unused_databases(module, plan) if spec.only_data_planes else add_databases(module, plan, journal)
+    named = [] if spec.only_data_planes else sorted({*plan.databases, *journal.databases} - {*plan.remaining})
     if not module.check_mode:
         write_journal(path, Journal(plan.uids, named, [*plan.uids, *plan.unreachable]))
     errors = _remove(module, plan)
@@ -157,22 +118,22 @@ def run(module: Module) -> dict[str, Any]:
     return result
 
 
-def _remove(module: Module, plan: Plan) -> dict[str, Exception]:
+def _remove(module: Module[UninstallSpec], plan: Plan) -> dict[str, Exception]:
     """Carry out the levels of the plan one after the other, each in all clusters at once.
 
     Returns the error of each host that failed. Such a host is left out of the later steps. An error while the databases
     or the operator are removed from the control plane is raised instead.
     """
-    params, errors, control = module.params, dict[str, Exception](), plan.control
-    levels = LEVELS[: LEVELS.index(params["level"]) + 1]
+    spec, errors, control = module.spec, dict[str, Exception](), plan.control
+    levels = LEVELS[: LEVELS.index(spec.level) + 1]
     data = {
         name: each for name, each in plan.data.items() if not control or plan.uids[name] != control.client.config.uid
     }
-    everywhere = data | ({Contexts(params, by="name").control: control} if control else {})
+    everywhere = data | ({Contexts(spec, by="name").control: control} if control else {})
 
     def run_in(removers: Mapping[str, Remover], step: Callable[[Remover], None]) -> None:
         names = [name for name in removers if name not in errors]
-        errors.update(query_all(names, lambda name: step(removers[name]), 10 * params["wait_timeout"])[1])
+        errors.update(query_all(names, lambda name: step(removers[name]), 10 * spec.wait_timeout)[1])
 
     with _lock(module, control):
         if control:  # first, or the operator would create members again
@@ -186,7 +147,7 @@ def _remove(module: Module, plan: Plan) -> dict[str, Exception]:
             remove_operator(control, plan.databases)
     if control and OPERATOR in levels:
         remove_operator_lease(control)
-    namespaces = [*params["namespaces"], *(key.partition("/")[0] for key in plan.databases)]
+    namespaces = [*spec.namespaces, *(key.partition("/")[0] for key in plan.databases)]
     steps: dict[str, Callable[[Remover], None]] = {
         OPERATOR: remove_access,
         LOAD_BALANCERS: remove_metallb,
@@ -198,12 +159,12 @@ def _remove(module: Module, plan: Plan) -> dict[str, Exception]:
     return errors
 
 
-def _lock(module: Module, control: Remover | None) -> AbstractContextManager[None]:
+def _lock(module: Module[UninstallSpec], control: Remover | None) -> AbstractContextManager[None]:
     """Return a context manager that holds the Lease against other runs.
 
     It does nothing in check mode, without a control plane, or if the control plane has no record of contexts.
     """
-    namespace = module.params["operator_namespace"]
+    namespace = module.spec.operator_namespace
     if module.check_mode or control is None or read_record(control.client, namespace) is None:
         return nullcontext()
     return hold_lock(module, control.client, namespace, [])
@@ -211,7 +172,7 @@ def _lock(module: Module, control: Remover | None) -> AbstractContextManager[Non
 
 def main() -> None:
     """Run this Ansible module in a process of its own, for tasks that cannot run inside ansible-playbook."""
-    run_module(ARGUMENT_SPEC, run)
+    run_module(UninstallSpec, run)
 
 
 if __name__ == "__main__":

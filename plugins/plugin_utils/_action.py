@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import ctypes
 import signal
+from collections.abc import Mapping
 from contextlib import suppress
 from typing import Any, ClassVar
 
@@ -20,6 +21,14 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._execute i
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.variables import check_accepted
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._run import get_run_id
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.option import (
+    Option,
+    Spec,
+    list_options,
+    make_argument_spec,
+    make_spec,
+)
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.shared import SharedSpec
 from ansible_collections.kubeblocks.multicluster.plugins.plugin_utils._accepted import (
     LASTING,
     ONCE,
@@ -31,32 +40,16 @@ _IN_PROCESS = "kubeblocks_in_process"
 _GROUP_OF_SITE = "kubeblocks_available"  # site puts its hosts into it, after preflight
 _PR_SET_PDEATHSIG = 1
 _CONTEXTS = trust_as_template("hostvars | kubeblocks.multicluster.contexts(groups)")
-# These options get the value of their variable if a task does not set them. Never add namespace and name: a task that
-# restores or deletes must say which database it means.
-_SHARED_OPTIONS = {
-    "operator_namespace": "kubeblocks_namespace",
-    "operator_release": "kubeblocks_release",
-    "service_account": "kubeblocks_service_account",
-    "helm_binary": "kubeblocks_helm_binary",
-    "pull_secrets": "kubeblocks_pull_secrets",
-    "tolerations": "kubeblocks_tolerations",
-    "node_selector": "kubeblocks_node_selector",
-    "priority_class": "kubeblocks_priority_class",
-    "pod_labels": "kubeblocks_pod_labels",
-    "pod_annotations": "kubeblocks_pod_annotations",
-    "request_timeout": "kubeblocks_request_timeout",
-    "wait_timeout": "kubeblocks_wait_timeout",
-}
 
 
 class InProcess(ActionBase):  # type: ignore[misc]
     """Run a module of this collection as an action plugin, inside ansible-playbook if the task allows that.
 
-    A subclass sets ``ARGUMENT_SPEC`` and ``RUN`` to those of its module. The module runs in a process of its own if the
+    A subclass sets ``SPEC`` and ``RUN`` to those of its module. The module runs in a process of its own if the
     connection is not local, with ``become`` or ``async``, and if the variable ``kubeblocks_in_process`` is false.
     """
 
-    ARGUMENT_SPEC: ClassVar[dict[str, Any]]
+    SPEC: ClassVar[type[Spec]]
     RUN: ClassVar[RunFunction]
 
     _requires_connection = False
@@ -71,43 +64,65 @@ class InProcess(ActionBase):  # type: ignore[misc]
         after a timeout. The lines of a module in a process of its own are displayed when it has ended.
         """
         result: dict[str, Any] = super().run(tmp, task_vars)
-        if "contexts" in self.ARGUMENT_SPEC:
+        has_inventory = issubclass(self.SPEC, SharedSpec)
+        if has_inventory:
             self._task.args.update(self._read_inventory(task_vars or {}))
+            self._task.args.pop("entry", None)  # it has done its work
         if not self._belongs_here(task_vars or {}):
             arguments = dict(self._task.args)
-            if "run_id" in self.ARGUMENT_SPEC:  # on another host the module cannot find the ID of this run
+            if has_inventory:  # on another host the module cannot find the ID of this run
                 arguments.setdefault("run_id", str(get_run_id()))
             returned = self._execute_module(module_args=arguments, task_vars=task_vars, wrap_async=self._task.async_val)
             for line in returned.pop(OUTPUT, []):
                 Display().display(line)
             return {**result, **returned}
         _end_with_playbook()
-        params = self.validate_argument_spec(self.ARGUMENT_SPEC)[1]
-        module = Module(params, self._task.check_mode, self._task.diff, Display().display)
+        params = self.validate_argument_spec(make_argument_spec(self.SPEC))[1]
+        module = Module(make_spec(self.SPEC, params), self._task.check_mode, self._task.diff, Display().display)
         module.private_folder = constants.DEFAULT_LOCAL_TMP
         module.is_patient = _GROUP_OF_SITE in (task_vars or {}).get("group_names", ())
         return {**result, **execute(type(self).RUN, module)}
 
     def _read_inventory(self, task_vars: dict[str, Any]) -> dict[str, Any]:
-        """Return the module's options that the task does not set, and for which the inventory has a value."""
-        missing = self.ARGUMENT_SPEC.keys() - self._task.args.keys()
-        values = {option: task_vars.get(name) for option, name in _SHARED_OPTIONS.items()}
+        """Return the module's options that the task does not set, and for which the inventory has a value.
+
+        The name of a database never comes from a variable: a task that restores or deletes must say which it means.
+        """
+        declared = {name: each for name, each in list_options(self.SPEC).items() if name not in self._task.args}
+        options = self._read_variables(declared, task_vars)
         # Context and kubeconfig come from the inventory together or not at all. In the kubeconfig of this host, a
         # context that the task names could lead to another cluster.
-        if "context" in missing and {"control_plane", "data_plane"} & {*task_vars["group_names"]}:
-            values["context"] = (
-                self._templar.template(task_vars.get("kubeblocks_context")) or task_vars["inventory_hostname"]
-            )
-            values["kubeconfig"] = task_vars.get("kubeblocks_kubeconfig")
-        options = {option: self._templar.template(values[option]) for option in missing & values.keys()}
-        if "accept" in missing:
-            options["accept"] = self._read_accepted(task_vars)
-        if "contexts" in missing:
+        if "context" in declared and {"control_plane", "data_plane"} & {*task_vars["group_names"]}:
+            context = self._templar.template(task_vars.get("kubeblocks_context"))
+            options["context"] = context or task_vars["inventory_hostname"]
+            kubeconfig = self._templar.template(task_vars.get("kubeblocks_kubeconfig"))
+            if kubeconfig and "kubeconfig" in declared:
+                options["kubeconfig"] = kubeconfig
+        if "accept" in declared and (accepted := self._read_accepted(task_vars)):
+            options["accept"] = accepted
+        if "contexts" in declared:
             contexts = self._templar.evaluate_expression(_CONTEXTS)
             # A task may also work on a cluster that the inventory does not have.
-            if self._task.args.get("context") in (None, *(each["context"] for each in contexts)):
+            if contexts and self._task.args.get("context") in (None, *(each["context"] for each in contexts)):
                 options["contexts"] = contexts
-        return {option: value for option, value in options.items() if value}
+        return options
+
+    def _read_variables(self, declared: Mapping[str, Option], task_vars: dict[str, Any]) -> dict[str, Any]:
+        """Return the value of each of these options whose variable is set, or whose key is in the task's ``entry``."""
+        entry = self._task.args.get("entry") or {}
+        options = {}
+        for name, option in declared.items():
+            if option.is_per_database and option.entry_key in entry:
+                value = entry[option.entry_key]
+            elif option.variable:
+                value = self._templar.template(task_vars.get(option.variable))
+            elif option.record and any(each.variable for each in list_options(option.record).values()):
+                value = self._read_variables(list_options(option.record), task_vars)
+            else:
+                continue
+            if value or (value is not None and not option.omits_empty):
+                options[name] = value
+        return options
 
     def _read_accepted(self, task_vars: dict[str, Any]) -> list[str]:
         """Return the ids of the findings that are accepted for this run, or raise AnsibleActionFail for a mistake.

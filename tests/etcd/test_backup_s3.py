@@ -25,8 +25,10 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._backup.ru
     make_backup_name,
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ModuleError
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.operations import BackupSpec
 from helpers.local_etcd import find_free_ports
 from helpers.s3_store import CREDENTIALS, S3Store
+from helpers.specs import to_spec
 
 DATABASE, TIME = "db_one_etcd", "20260102T030405Z"
 SIZE = 20 * 1024 * 1024  # boto3 uploads files of this size in several parts
@@ -62,7 +64,7 @@ def save(store: Store, digit: str) -> Backup:
 
 
 def test_backups_are_saved_found_and_deleted(options: dict[str, Any]) -> None:
-    store = open_store(options)
+    store = open_store(to_spec(BackupSpec, options))
     first, second = save(store, "1"), save(store, "2")
     assert list_backups(store, DATABASE) == (
         [first, second],
@@ -87,7 +89,7 @@ def test_failed_download_leaves_nothing(options: dict[str, Any]) -> None:
 
     A limit on the size of files stands in for a full disk.
     """
-    store = open_store(options)
+    store = open_store(to_spec(BackupSpec, options))
     backup = save(store, "1")
     limits = resource.getrlimit(resource.RLIMIT_FSIZE)
     resource.setrlimit(resource.RLIMIT_FSIZE, (SIZE // 2, limits[1]))
@@ -101,8 +103,8 @@ def test_failed_download_leaves_nothing(options: dict[str, Any]) -> None:
 
 def test_errors_have_no_credentials(options: dict[str, Any], monkeypatch: pytest.MonkeyPatch) -> None:
     with pytest.raises(ModuleError, match=r"cannot list s3://none/etcd/: .*Check the options in s3"):
-        open_store({**options, "s3": {**options["s3"], "bucket": "none"}}).list_sizes()
+        open_store(to_spec(BackupSpec, {**options, "s3": {**options["s3"], "bucket": "none"}})).list_sizes()
     monkeypatch.setenv("AWS_SECRET_ACCESS_KEY", "wrong secret")
     with pytest.raises(ModuleError) as error:
-        open_store(options).list_sizes()
+        open_store(to_spec(BackupSpec, options)).list_sizes()
     assert "wrong secret" not in str(error.value)

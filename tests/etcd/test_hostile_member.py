@@ -29,6 +29,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.rule
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ModuleError
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.credentials import Credentials
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.shared import SharedSpec
 from helpers.local_control_plane import LocalControlPlane
 from helpers.local_pods import LocalPods, run_etcd
 
@@ -47,7 +48,7 @@ def test_settings_of_one_data_plane_are_not_spread(etcd: LocalPods) -> None:
     fail.
     """
     control: Any = LocalControlPlane(etcd.clients)
-    configured = ConfiguredEtcd(Module({}), control, etcd.clients, etcd.database)
+    configured = ConfiguredEtcd(Module(SharedSpec()), control, etcd.clients, etcd.database)
     first, second, _third = (pod.template for pod in etcd.pods)
     before = read_settings(first.read_text())
     first.write_text(change_settings(first.read_text(), {**before, QUOTA: "1", SNAPSHOTS: EACH_WRITE}))

@@ -30,6 +30,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.erro
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.credentials import Credentials
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.leader import MARKED
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.shared import SharedSpec
 from helpers.interrupted_runs import REPAIR_CHANGES
 from helpers.local_control_plane import LocalControlPlane
 from helpers.local_pods import KilledRun, LocalPod, LocalPods, kill_after_each, run_etcd
@@ -61,7 +62,7 @@ def repair(etcd: LocalPods, marked: tuple[str, ...] = (), **options: Any) -> tup
     The members in the contexts ``marked`` are left out. ``options`` are further arguments of the Observer. Raises
     ModuleError if the etcd has no quorum or the repair fails.
     """
-    module, observer = Module({}, output=print), Observer(etcd.clients, etcd.database, marked, **options)
+    module, observer = Module(SharedSpec(), output=print), Observer(etcd.clients, etcd.database, marked, **options)
     observation = await_quorum(module, observer)
     run = Repair(module, observer, observation, observation, TIMEOUT)
     done = run.run()
@@ -323,11 +324,11 @@ def test_full_database(start: Start) -> None:
 
     wait_until(is_full, "it is full", pause=0.01)
     control: Any = LocalControlPlane(etcd.clients)
-    running = RunningEtcd(Module({}, output=print), control, etcd.clients, etcd.database)
+    running = RunningEtcd(Module(SharedSpec(), output=print), control, etcd.clients, etcd.database)
     assert [line.advice.partition(" is active")[0] for line in find_alarms("db/one", running.read_samples()[0])] == [
         "alarm NOSPACE"
     ]
-    module, observer = Module({}, output=print), Observer(etcd.clients, etcd.database, ())
+    module, observer = Module(SharedSpec(), output=print), Observer(etcd.clients, etcd.database, ())
     observation = await_quorum(module, observer)
     assert observation.is_full
     lines = free_space(module, observation)

@@ -38,11 +38,13 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblock
     write_restore,
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.operations import BackupSpec, RestoreSpec
 from ansible_collections.kubeblocks.multicluster.plugins.modules import database_backup
 from helpers.interrupted_runs import RESTORE_CHANGES
 from helpers.local_control_plane import CLUSTER_UID, NAMESPACE, LocalControlPlane
 from helpers.local_faults import frozen
 from helpers.local_pods import KilledRun, LocalPod, LocalPods, kill_after_each, killed_after, run_etcd
+from helpers.specs import to_spec
 from helpers.waiting import TIMEOUT, wait_until
 
 Start = Callable[..., LocalPods]
@@ -97,7 +99,13 @@ def make_target(
     control.objects[path] = {"data": {"marks": json.dumps(marks)}}
     client: Any = control
     return RestoredDatabase(
-        Module({**PARAMS, **params}, output=print), client, clients, etcd.database, NAMESPACE, CLUSTER_UID, ()
+        Module(to_spec(RestoreSpec, {**PARAMS, **params}), output=print),
+        client,
+        clients,
+        etcd.database,
+        NAMESPACE,
+        CLUSTER_UID,
+        (),
     )
 
 
@@ -107,7 +115,7 @@ def repair(etcd: LocalPods, cluster_id: str = "", marked: Sequence[str] = ()) ->
     ``cluster_id`` names the etcd to keep if the members belong to several. The data of the other etcds is then kept in
     the volumes. Raises ModuleError if the repair fails.
     """
-    module = Module({}, output=print)
+    module = Module(to_spec(RestoreSpec, {}), output=print)
     observer = Observer(etcd.clients, etcd.database, marked, cluster_id=cluster_id, keeps_data=bool(cluster_id))
     observation = await_quorum(module, observer)
     Repair(module, observer, observation, observation, TIMEOUT).run()
@@ -223,7 +231,10 @@ def test_repair_keeps_the_newer_data_of_a_member_that_restarts(start: Start) -> 
     assert f"{survivor.name} (does not respond)" in str(error.value)
     # A person chooses the former etcd. The newer data is still only renamed.
     former = etcd.pods[1].etcdctl("endpoint", "status", "--write-out=json")
-    module, cluster_id = Module({}, output=print), str(json.loads(former)[0]["Status"]["header"]["cluster_id"])
+    module, cluster_id = (
+        Module(to_spec(RestoreSpec, {}), output=print),
+        str(json.loads(former)[0]["Status"]["header"]["cluster_id"]),
+    )
     observer = Observer(etcd.clients, etcd.database, (), cluster_id=cluster_id)
     observation = await_quorum(module, observer)
     Repair(module, observer, observation, observation, TIMEOUT).run()
@@ -482,7 +493,7 @@ def test_lost_members_return_before_etcd_uses_the_new_data(start: Start, event: 
     with pytest.raises(KilledRun):
         continue_alone(make_target(etcd, control, [survivor], give_up=names))
     client: Any = control
-    require_finished_restores(Module(PARAMS), client, etcd.clients)
+    require_finished_restores(Module(to_spec(RestoreSpec, PARAMS)), client, etcd.clients)
     connect_others(etcd, are_connected=True)
     etcd.await_members()
     survivor.etcdctl("put", "later", "it")
@@ -495,7 +506,7 @@ def test_lost_members_return_before_etcd_uses_the_new_data(start: Start, event: 
         survivor.restart()
         wait_until(lambda: etcd.can_read(survivor) and read_all(survivor) == [], "it uses the restored data")
         with pytest.raises(ModuleError, match="Run restore again first"):
-            require_finished_restores(Module(PARAMS), client, etcd.clients)
+            require_finished_restores(Module(to_spec(RestoreSpec, PARAMS)), client, etcd.clients)
         with pytest.raises(ModuleError, match="the former etcd and the restored one accept writes"):
             continue_alone(make_target(etcd, control))
         repair(etcd, read_restores(client, NAMESPACE)[etcd.database.key]["cluster_id"])
@@ -526,9 +537,9 @@ def test_backup_is_restored_into_a_new_etcd(start: Start, tmp_path: Path, monkey
     contexts = [{"context": key, "plane": "control" if key == "control" else "data"} for key in clients]
     store: dict[str, Any] = {"folder": str(tmp_path / "backups")}
     params = {**PARAMS, **store, "contexts": contexts, "keep": 1, "keep_days": 0.0, "restore_test": True}
-    results = [database_backup.run(Module(params, output=print))]
+    results = [database_backup.run(Module(to_spec(BackupSpec, params), output=print))]
     time.sleep(1)  # the order of backups depends on their second
-    results.append(database_backup.run(Module(params, output=print)))
+    results.append(database_backup.run(Module(to_spec(BackupSpec, params), output=print)))
     assert results[1]["deleted"] == [results[0]["backup"]["name"]]
     assert results[1]["backup"]["revision"] == 2
     assert len(list((tmp_path / "backups").iterdir())) == 2

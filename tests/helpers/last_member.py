@@ -12,6 +12,7 @@ import pytest
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._guard.places import STOP
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ModuleError
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.alone import restore
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.operations import RestoreSpec
 from helpers.local_faults import break_data, restart
 from helpers.local_postgresql import LocalCluster, LocalPostgreSQL
 from helpers.waiting import wait_for
@@ -23,7 +24,9 @@ def go_on_alone(database: LocalPostgreSQL, *accept: str, give_up: Sequence[str] 
     ``accept`` has the ids of accepted risks, and ``give_up`` the members to give up. Raises ModuleError if the step is
     refused or fails.
     """
-    return database.call(partial(restore, database=database.database), backup="", give_up=give_up, accept=accept)
+    return database.call(
+        partial(restore, database=database.database), RestoreSpec, backup="", give_up=give_up, accept=accept
+    )
 
 
 def read_offer(database: LocalPostgreSQL, *accept: str, give_up: Sequence[str] = ()) -> str:

@@ -12,14 +12,15 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._findings.
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.volumes import get_owner_path
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.repair import Repair
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.roll import MemberRoll, SetupRoll
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.roll import SetupRoll
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.logins import Login
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.objects import render
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.settings import POSTGRESQL
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.setup import Setup
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.trial import try_in_container
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.users import Users
-from ansible_collections.kubeblocks.multicluster.plugins.modules.postgresql_cluster import ARGUMENT_SPEC
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.option import make_argument_spec
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.postgresql import PostgresqlSpec
 from helpers.local_postgresql import LocalCluster, LocalPostgreSQL
 from helpers.waiting import TIMEOUT
 from helpers.written_rows import NAMESPACE
@@ -51,7 +52,7 @@ def apply_parameters(database: LocalPostgreSQL, parameters: dict[str, Any], **fi
     workload = {"spec": {"template": {"spec": rendering.definition["spec"]["runtime"]}}}
     database.control.apply(get_owner_path(database.database, "InstanceSet"), workload)
 
-    def apply(module: Module) -> list[str]:
+    def apply(module: Module[PostgresqlSpec]) -> list[str]:
         roll = SetupRoll(module, database.clients, rendering.cluster, bool)
         roll.run()
         roll.require_parameters()
@@ -70,7 +71,7 @@ def repair(
     """
     clients = {context: each for context, each in database.clients.items() if not marked or context != marked.context}
 
-    def run(module: Module) -> list[str]:
+    def run(module: Module[PostgresqlSpec]) -> list[str]:
         work = Repair(module, clients, database.cluster, bool)
         work.read()
         work.repair([])
@@ -84,7 +85,7 @@ def complete_entries(**entries: Any) -> dict[str, Any]:
 
     Returns the options ``users``, ``databases``, ``slots`` and ``new_passwords``. Fails if an entry is invalid.
     """
-    spec = {name: ARGUMENT_SPEC[name] for name in ("users", "databases", "slots", "new_passwords")}
+    spec = {name: make_argument_spec(PostgresqlSpec)[name] for name in ("users", "databases", "slots", "new_passwords")}
     result = ArgumentSpecValidator(spec).validate(json.loads(json.dumps(entries)))  # a deep copy: it changes its input
     assert not result.error_messages, result.error_messages
     return dict(result.validated_parameters)
@@ -99,8 +100,8 @@ def declare(
     followed by the failures.
     """
 
-    def run(module: Module) -> list[str]:
-        users = Users(MemberRoll(replace(module, check_mode=check), database.clients, database.cluster, bool))
+    def run(module: Module[PostgresqlSpec]) -> list[str]:
+        users = Users(SetupRoll(replace(module, check_mode=check), database.clients, database.cluster, bool))
         users.roll.read()
         users.change_server(users.read_catalog(), {name: Login(password) for name, password in passwords.items()})
         return [*users.lines, *users.failures]

@@ -32,11 +32,14 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.erro
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.patroni import hold
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.settings import get_programs
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.operations import BackupSpec, RestoreSpec
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.option import SpecT
 from ansible_collections.kubeblocks.multicluster.plugins.modules import database_backup
 from helpers.containers import Pod
 from helpers.local_control_plane import CLUSTER_UID, NAMESPACE
 from helpers.local_pods import LocalPod, LocalPods
 from helpers.local_postgresql import LocalCluster, LocalPostgreSQL
+from helpers.specs import to_spec
 from helpers.waiting import TIMEOUT, wait_until
 from helpers.written_rows import LIST_KEYS, find_missing_rows
 from lab.build.programs import program
@@ -496,7 +499,7 @@ def replace_etcd(etcd: LocalPods) -> None:
 
 
 @contextmanager
-def _make_backup_module(database: LocalPostgreSQL) -> Iterator[Module]:
+def _make_backup_module(database: LocalPostgreSQL, spec: type[SpecT]) -> Iterator[Module[SpecT]]:
     clients, etcd = {**database.etcd.clients, "control": database.control}, database.etcd.database
     options = {
         **{"namespace": etcd.namespace, "name": etcd.name, "component": "etcd", "operator_namespace": NAMESPACE},
@@ -511,12 +514,12 @@ def _make_backup_module(database: LocalPostgreSQL) -> Iterator[Module]:
         # For a busy machine.
         patch.setattr(etcdctl, "_MARGIN", 120.0)
         patch.setattr(view, "_DEADLINE", TIMEOUT)
-        yield Module(options)
+        yield Module(to_spec(spec, options))
 
 
 def back_up_etcd(database: LocalPostgreSQL) -> None:
     """Back up the coordinator with the module database_backup, to ``backups`` in the database's folder."""
-    with _make_backup_module(database) as module:
+    with _make_backup_module(database, BackupSpec) as module:
         database_backup.run(module)
 
 
@@ -527,7 +530,7 @@ def restore_etcd(database: LocalPostgreSQL) -> None:
     """
     control: Any = database.control
     etcd, prefixes = database.etcd, [database.setup.prefix]
-    with _make_backup_module(database) as module:
+    with _make_backup_module(database, RestoreSpec) as module:
         target = RestoredDatabase(module, control, etcd.clients, etcd.database, NAMESPACE, CLUSTER_UID, prefixes)
         try:
             assert restore_backup(target)["changed"]

@@ -21,7 +21,6 @@ from pathlib import Path
 from typing import Any, TypeVar
 
 import pytest
-import yaml
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._contexts import Contexts
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.rules.configuration import make_config_map
@@ -41,7 +40,6 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.obje
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.authority import create_authority
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.clusters import cluster_path
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.database import Database
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.pod_settings import POD_OPTIONS
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.tls import TRUSTED, make_objects
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.cluster import make_setup
@@ -65,16 +63,21 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresq
     POSTGRESQL,
     make_guard_request,
 )
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.setup import OPTIONS
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.tls import (
     list_copies,
     list_names,
 )
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.postgresql import (
+    BackupSettings,
+    PostgresqlSpec,
+)
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.shared import SharedSpec
 from helpers.containers import Body, Pod
 from helpers.local_control_plane import NAMESPACE as OPERATOR
 from helpers.local_control_plane import LocalControlPlane
 from helpers.local_pods import LocalPod, LocalPods
 from helpers.s3_store import CREDENTIALS, KEY
+from helpers.specs import to_spec
 from helpers.waiting import TIMEOUT, poll, wait_for, wait_until
 from helpers.written_rows import (
     CREATE_TABLE,
@@ -92,7 +95,6 @@ from lab.settings import cache_root
 T = TypeVar("T")
 # Writes must return in this time without a person. A test that waits longer could pass because its fault has ended.
 RETURN_SECONDS = 60
-_DEFAULTS = Path(__file__).parents[2] / "roles/postgresql/defaults/main.yml"
 
 
 @cache
@@ -290,18 +292,14 @@ class LocalPostgreSQL:
     ) -> None:
         self._has_timeouts = has_timeouts
         self.folder, self.etcd, self.control = folder, etcd, LocalControlPlane(etcd.clients)
-        defaults = yaml.safe_load(_DEFAULTS.read_text())
-        params = {name: defaults[f"postgresql_{name}"] for name in OPTIONS if f"postgresql_{name}" in defaults}
-        params |= {"users": [], "databases": [], "slots": [], "new_passwords": []}
-        params |= {"name": "db", "etcd": etcd.database.key, "storage": "1Gi", "storage_class": ""}
-        params |= {name: each["default"] for name, each in POD_OPTIONS.items()}
+        params: dict[str, Any] = {"name": "db", "etcd": etcd.database.key, "storage": "1Gi"}
         params |= {"image": postgresql.IMAGES[0].reference, "proxy_image": postgresql.IMAGES[1].reference}
         self.database = Database(NAMESPACE, "db", POSTGRESQL, [*etcd.clients], MEMBERS)
         self.options = params | {"namespace": NAMESPACE, "backup": None} | options
-        self.setup = make_setup(self.options, self.control.cluster, self.database.placement)
+        self.setup = make_setup(to_spec(PostgresqlSpec, self.options), self.control.cluster, self.database.placement)
         self.setup = replace(self.setup, restore=restore or {})
         if self.options["backup"]:
-            self.setup = record_store(self.setup, self.options["backup"])
+            self.setup = record_store(self.setup, to_spec(BackupSettings, self.options["backup"]))
         self.rendering, self.passwords = objects.render(self.database, self.setup, "Delete"), make_passwords()
         self.cluster, self.secret = self.rendering.cluster, objects.make_secret(self.database, self.passwords)
         self.control.apply(object_path(self.secret), self.secret)
@@ -343,15 +341,18 @@ class LocalPostgreSQL:
     @property
     def archive(self) -> str:
         """Return the folder of the database's archive in the bucket."""
-        return f"{get_folder(self.options['backup'], self.database.key)}/{self.setup.scope}"
+        folder = get_folder(to_spec(BackupSettings, self.options["backup"]), self.database.key)
+        return f"{folder}/{self.setup.scope}"
 
     def make_store_settings(self, key: str = KEY, **changed: Any) -> str:
         """Return the settings with which a Pod reaches the store, as the text for its Secret.
 
         ``key`` encrypts the backups. ``changed`` has changes to the module's option ``backup``.
         """
-        backup = self.options["backup"] | changed
-        return make_store_settings(backup, self.archive, CREDENTIALS, key, Path(backup["s3"]["ca_cert"]).read_text())
+        backup = to_spec(BackupSettings, self.options["backup"] | changed)
+        return make_store_settings(
+            backup, self.archive, CREDENTIALS, key, Path(backup.bucket.ca_cert or "").read_text()
+        )
 
     def start_members(self) -> None:
         """Start the three members without waiting for them, and start no proxy and no writer."""
@@ -506,8 +507,8 @@ class LocalPostgreSQL:
             each.await_replay(lsn)
             check_written(rows, each.query(LIST_KEYS))
 
-    def call(self, function: Callable[[Module], T], **params: Any) -> T:
-        """Call a step of the collection with a ``Module`` that has these options, and return its result.
+    def call(self, function: Callable[[Module[Any]], T], spec: type[SharedSpec] = PostgresqlSpec, **params: Any) -> T:
+        """Call a step of the collection with a ``Module`` that has these options of ``spec``, and return its result.
 
         During the call, the clients of the control plane and of the data planes are the local stand-ins.
         """
@@ -517,11 +518,13 @@ class LocalPostgreSQL:
             "accept": [],
             "operator_namespace": OPERATOR,
             "run_id": "a run",
+            "namespace": NAMESPACE,
+            "name": self.database.name,
         }
         with pytest.MonkeyPatch.context() as patch:
             patch.setattr(Contexts, "clients", lambda _contexts: self.clients)
             patch.setattr(Module, "client", lambda _module: self.control)
-            return function(Module({**common, **params}, output=print))
+            return function(Module(to_spec(spec, {**common, **params}), output=print))
 
 
 @contextmanager

@@ -180,11 +180,15 @@ def call_module(name: str, options: dict[str, Any], *, check: bool = False, log:
 
     from ansible_collections.kubeblocks.multicluster.plugins.module_utils._execute import execute
     from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
+    from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.option import (
+        make_argument_spec,
+        make_spec,
+    )
 
     plugin = import_module(f"ansible_collections.kubeblocks.multicluster.plugins.action.{name}").ActionModule
-    validation = ArgumentSpecValidator(plugin.ARGUMENT_SPEC).validate(options)
+    validation = ArgumentSpecValidator(make_argument_spec(plugin.SPEC)).validate(options)
     assert validation.error_messages == []
-    call = Module(validation.validated_parameters, check, True, log)
+    call = Module(make_spec(plugin.SPEC, validation.validated_parameters), check, True, log)
     result: dict[str, Any] = json.loads(json.dumps(execute(plugin.RUN, call)))
     return result
 

@@ -10,11 +10,13 @@ from typing import Any
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._execute import execute
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.checks import PreflightSpec
 from ansible_collections.kubeblocks.multicluster.plugins.modules import preflight_info as _preflight
 from helpers.kubeblocks import make_client
 from helpers.objects import create_objects
 from helpers.playbooks import SITE, AuditLog, call_module, make_contexts, make_preflight_options, run_playbook
 from helpers.rbac import LAB_CHARTS, await_authorizer
+from helpers.specs import to_spec
 from lab.settings import Lab
 
 DATA_PLANES = ("k8s-1", "k8s-2", "k8s-3")
@@ -44,7 +46,7 @@ def make_options(lab: Lab, **changed: Any) -> dict[str, Any]:
 
 def get_findings(options: dict[str, Any]) -> list[dict[str, Any]]:
     """Run preflight_info with these options in this process, and return its findings, also if it fails."""
-    result = execute(_preflight.run, Module(options))
+    result = execute(_preflight.run, Module(to_spec(PreflightSpec, options)))
     findings: list[dict[str, Any]] = result["preflight_report"]["findings"]
     return findings
 

@@ -32,7 +32,8 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblock
     MEMBER_LABEL,
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
-from ansible_collections.kubeblocks.multicluster.plugins.modules import etcd_cluster
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.etcd import EtcdSpec
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.shared import SharedSpec
 from helpers.kubeblocks import (
     TEMPLATE,
     install_crds,
@@ -45,6 +46,7 @@ from helpers.kubeblocks import (
 from helpers.objects import create_objects
 from helpers.playbooks import call_module, make_contexts
 from helpers.preflight import DATA_PLANES
+from helpers.specs import to_spec
 from lab.settings import Lab
 
 NAMESPACE = "earlier"
@@ -107,7 +109,7 @@ def test_takeover_fails_if_the_operator_does_not_do_its_part(lab: Lab, monkeypat
     left = {"k8s-1": [make_part("PersistentVolumeClaim", "data-orphan-etcd-0", "orphan", "k8s-1")]}
     monkeypatch.setattr(takeover, "_OPERATOR_SECONDS", 0.1)
     with create_objects(lab, "control", cluster), pytest.raises(ModuleError, match="has not created Component earlier"):
-        takeover.replace_owners(Module({}), make_client(lab), {}, left)
+        takeover.replace_owners(Module(SharedSpec()), make_client(lab), {}, left)
 
 
 def test_copy_of_one_data_plane_must_be_accepted(lab: Lab) -> None:
@@ -169,9 +171,8 @@ def test_volumes_of_a_database_with_a_longer_name(lab: Lab) -> None:
 
 
 def test_enlarged_volumes_keep_their_size(lab: Lab) -> None:
-    defaults = {name: option.get("default") for name, option in etcd_cluster.ARGUMENT_SPEC.items()}
     options = {"namespace": NAMESPACE, "name": "enlarged", "placement": list(DATA_PLANES), "storage": "20Gi"}
-    apply(lab, "control", cluster_object.make_cluster(defaults | options))
+    apply(lab, "control", cluster_object.make_cluster(to_spec(EtcdSpec, options)))
     planned = plan(lab, "etcd_cluster", "enlarged", storage="1Gi", contexts=[])  # it has no members to ask
     assert (planned["changed"], planned.get("msg")) == (False, None)
     assert plan(lab, "etcd_cluster", "enlarged", storage="30Gi", contexts=[])["changed"]
@@ -186,9 +187,9 @@ def test_repair_stops_if_only_one_data_plane_has_what_members_need(lab: Lab) -> 
     clients = {context: make_client(lab, context) for context in DATA_PLANES}
     arguments = (make_client(lab), clients, parse_database(cluster, "etcd"))
     with pytest.raises(ModuleError, match="Service last-etcd-0 exists in k8s-1, but not in k8s-2, k8s-3") as error:
-        create_missing_objects(Module({"accept": []}), *arguments)
+        create_missing_objects(Module(to_spec(SharedSpec, {"accept": []})), *arguments)
     assert clients["k8s-2"].get(object_path(service)) is None
-    create_missing_objects(Module({"accept": find_risks(str(error.value))}), *arguments)
+    create_missing_objects(Module(to_spec(SharedSpec, {"accept": find_risks(str(error.value))})), *arguments)
     assert all(client.get(object_path(service)) for client in clients.values())
 
 

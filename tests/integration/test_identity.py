@@ -8,7 +8,6 @@ from __future__ import annotations
 import json
 from collections.abc import Iterator
 from contextlib import ExitStack
-from importlib import import_module
 from pathlib import Path
 from typing import Any
 
@@ -21,10 +20,11 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblock
     CONTROL_PLANE_ANNOTATION,
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.option import make_argument_spec
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.shared import OneContextSpec
 from helpers.kubeblocks import make_namespace
 from helpers.objects import create_objects
 from helpers.playbooks import (
-    ROOT,
     AuditLog,
     call_module,
     get_control_plane_uid,
@@ -32,14 +32,13 @@ from helpers.playbooks import (
     run_playbook,
     write_kubeconfig,
 )
+from helpers.specs import to_spec
 from lab.settings import Lab
+from publish.options import list_specs
 
 NAMESPACE = "identity"
 STRANGER = "k8s-3"  # not in the inventory of these tests
-SPECS = {
-    path.stem: import_module(f"ansible_collections.kubeblocks.multicluster.plugins.modules.{path.stem}").ARGUMENT_SPEC
-    for path in sorted((ROOT / "plugins" / "modules").glob("*.py"))
-}
+SPECS = {name: make_argument_spec(spec) for name, spec in list_specs().items()}
 CHECKED = [name for name, spec in SPECS.items() if "context" in spec and name != "lost_control_plane"]
 
 
@@ -61,7 +60,7 @@ def lab(api_lab: Lab) -> Iterator[Lab]:
     with ExitStack() as stack:
         for context in ("control", "k8s-1", "k8s-2"):
             stack.enter_context(create_objects(api_lab, context, namespace))
-        assert execute(update_record, Module(make_options(api_lab, "control")))["changed"]
+        assert execute(update_record, Module(to_spec(OneContextSpec, make_options(api_lab, "control"))))["changed"]
         yield api_lab
 
 
@@ -97,16 +96,16 @@ def test_only_data_planes_of_the_lost_control_plane_are_detached(lab: Lab, tmp_p
 @pytest.mark.parametrize(("own", "changed"), [("control", "control"), ("control", "k8s-1"), ("k8s-1", "control")])
 def test_context_that_changes_during_a_run(lab: Lab, tmp_path: Path, own: str, changed: str) -> None:
     def write(module: Module) -> dict[str, Any]:
-        Contexts(module.params).client("k8s-1").delete("/api/v1/namespaces/none-such")
+        Contexts(module.spec).client("k8s-1").delete("/api/v1/namespaces/none-such")
         return {}
 
     options = make_options(lab, own, {changed: write_kubeconfig(lab, changed, changed, tmp_path / "kubeconfig")})
-    assert execute(write, Module(options, private_folder=str(tmp_path))) == {"changed": False}
+    assert execute(write, Module(to_spec(OneContextSpec, options), private_folder=str(tmp_path))) == {"changed": False}
     audit = AuditLog(lab)
-    assert execute(write, Module(options, private_folder=str(tmp_path))) == {"changed": False}
+    assert execute(write, Module(to_spec(OneContextSpec, options), private_folder=str(tmp_path))) == {"changed": False}
     assert [event for event in audit.events("control") if "configmaps" in event["requestURI"]] == []
     write_kubeconfig(lab, STRANGER, changed, tmp_path / "kubeconfig")
-    refused = execute(write, Module(options, private_folder=str(tmp_path)))
+    refused = execute(write, Module(to_spec(OneContextSpec, options), private_folder=str(tmp_path)))
     assert f"{changed}: cannot write: this context was cluster" in refused["msg"]
     assert audit.writes()[STRANGER] == []
 

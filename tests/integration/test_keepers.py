@@ -28,6 +28,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblock
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.volumes import get_claim_path
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.shared import SharedSpec
 from helpers.kubeblocks import make_client, make_namespace
 from helpers.objects import await_default_account, create_objects, create_token
 from helpers.waiting import wait_until
@@ -178,7 +179,7 @@ def test_pod_that_keeps_a_deleted_claim_stays(member: Member) -> None:
 
 
 def test_member_that_was_given_up_gets_no_pod_until_its_data_is_gone(member: Member) -> None:
-    client, database, module = member.client, member.database, Module({})
+    client, database, module = member.client, member.database, Module(SharedSpec())
     restore = Restore(uid="", by="", since="", source="etcd-etcd-1", revision=1, token="", finished=True)
     restore["given_up"] = {MEMBER: CONTEXT}
     assert keepers.update_pauses(module, client, database, {database.key: restore})
@@ -202,7 +203,7 @@ def test_old_pod_goes(member: Member, phase: str, claim_is_deleted: bool, is_wit
     Such a member must not start later, but the data of a member that runs can be set aside. The Pod also stays if its
     PersistentVolumeClaim is being deleted.
     """
-    client, database, module = member.client, member.database, Module({})
+    client, database, module = member.client, member.database, Module(SharedSpec())
     client.patch(f"{member.pod_path}/status", {"status": {"phase": phase}})
     if claim_is_deleted:
         client.patch(member.claim_path, HELD)

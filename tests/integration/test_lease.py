@@ -13,9 +13,11 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils import _ru
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ModuleError
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._run import read_command_line
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.shared import OneContextSpec
 from helpers.kubeblocks import make_client
 from helpers.playbooks import BIN, AuditLog, call_module, kubectl, make_contexts, make_environment
 from helpers.processes import list_children
+from helpers.specs import to_spec
 from helpers.waiting import wait_until
 from lab.settings import Lab
 
@@ -90,7 +92,9 @@ def test_workers_end_with_a_killed_playbook(api_lab: Lab) -> None:
 
 def test_runs_that_begin_at_the_same_time(api_lab: Lab) -> None:
     """Check that only one of several runs that begin at the same time acquires the Lease."""
-    client = Module({"context": "control", "kubeconfig": str(api_lab.kubeconfig), "request_timeout": 60}).client()
+    client = Module(
+        to_spec(OneContextSpec, {"context": "control", "kubeconfig": str(api_lab.kubeconfig), "request_timeout": 60})
+    ).client()
 
     def acquire(number: int) -> str:
         try:
@@ -116,7 +120,7 @@ def test_run_that_has_lost_its_lease_writes_nothing_more(api_lab: Lab, monkeypat
     """
     monkeypatch.setattr(_lock, "_CHECK_SECONDS", 60)  # a busy machine must not look like a dead control plane
     auth = {"context": "control", "kubeconfig": str(api_lab.kubeconfig), "request_timeout": 60}
-    module = Module({**auth, "run_id": ONE, "accept": []})
+    module = Module(to_spec(OneContextSpec, {**auth, "run_id": ONE, "accept": []}))
     client, namespace = module.client(), "lost-lease-test"
     path = f"/api/v1/namespaces/{namespace}/configmaps/x"
     kubectl(api_lab, "control", "create", "namespace", namespace)
@@ -142,7 +146,7 @@ def test_run_that_has_lost_its_lease_writes_nothing_more(api_lab: Lab, monkeypat
 def test_module_renews_the_lease_while_it_works(api_lab: Lab, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(_lock, "RENEW_SECONDS", 0.1)
     auth = {"context": "control", "kubeconfig": str(api_lab.kubeconfig), "request_timeout": 60}
-    module = Module({**auth, "run_id": ONE, "accept": []})
+    module = Module(to_spec(OneContextSpec, {**auth, "run_id": ONE, "accept": []}))
     kubectl(api_lab, "control", "create", "namespace", NAMESPACE_OF_MODULE)
     try:
         with _lock.hold_lock(module, module.client(), NAMESPACE_OF_MODULE, [RELEASE]):

@@ -15,9 +15,11 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresq
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.links import list_links
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.objects import render
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.setup import Setup
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.shared import SharedSpec
 from helpers.kubeblocks import make_client, make_namespace
 from helpers.objects import create_objects
 from helpers.preflight import DATA_PLANES
+from helpers.specs import to_spec
 from lab.settings import Lab
 
 _SERVICES = "/api/v1/namespaces/{}/services/{}"
@@ -48,7 +50,7 @@ class Network:
 
         Raises ModuleError at once if a load balancer has no usable address.
         """
-        module = Module({"wait_timeout": 0, "accept": accept})
+        module = Module(to_spec(SharedSpec, {"wait_timeout": 0, "accept": accept}))
         return bool(connect_members(module, self.clients, render(self.database, self.setup, "").cluster)["changed"])
 
     def check(self) -> str:

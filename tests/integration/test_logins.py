@@ -17,9 +17,13 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module im
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql import rotation
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.logins import LoginSecrets
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.logins import Login, make_record
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.failover import FailoverSpec
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.option import derive
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.shared import SharedSpec
 from helpers.kubeblocks import make_client, make_cluster, make_namespace
 from helpers.objects import create_objects
 from helpers.playbooks import kubectl
+from helpers.specs import to_spec
 from lab.settings import Lab
 
 PLANE, NAME = "k8s-1", "db-login-shop"
@@ -44,7 +48,7 @@ def lab(api_lab: Lab) -> Iterator[Lab]:
 def make_secrets(lab: Lab) -> LoginSecrets:
     """Return a ``LoginSecrets`` that writes to the data plane with the namespaces of the teams."""
     params = {"context": "control", "kubeconfig": str(lab.kubeconfig), "request_timeout": 60, "members_timeout": 60}
-    return LoginSecrets(Module(params), {PLANE: make_client(lab, PLANE)}, DATABASE, bool)
+    return LoginSecrets(Module(to_spec(SharedSpec, params)), {PLANE: make_client(lab, PLANE)}, DATABASE, bool)
 
 
 def get_secret(lab: Lab, namespace: str, name: str = NAME) -> Any:
@@ -87,7 +91,11 @@ def test_no_team_keeps_a_cluster_from_returning(lab: Lab) -> None:
     cluster = make_cluster("logins", "db", ",".join(DATABASE.placement), componentSpecs=[{"name": "postgresql"}])
     try:
         with create_objects(lab, "control", make_record(DATABASE, {"shop": Login(NEW, "shop", TEAMS)})):
-            assert rotation._update_database(secrets.module, secrets.clients, cluster)
+            assert rotation._update_database(
+                secrets.module.with_spec(derive(FailoverSpec, secrets.module.spec, context="control")),
+                secrets.clients,
+                cluster,
+            )
     finally:
         kubectl(lab, PLANE, *patch, json.dumps({"metadata": {"finalizers": None}}))
     assert decode_secret(get_secret(lab, "team-b"))["password"] == NEW

@@ -13,7 +13,9 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._failover.
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.client import Client
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.kubeconfig import ClientConfig
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.shared import SharedSpec
 from helpers.playbooks import AuditLog, get_control_plane_uid
+from helpers.specs import to_spec
 from lab.settings import Lab
 
 PARAMS = {"operator_namespace": "nowhere", "operator_release": "nothing", "secret": "none"}
@@ -28,7 +30,7 @@ def long_timeout(monkeypatch: pytest.MonkeyPatch) -> None:
 def test_unreachable_context_is_not_queried(api_lab: Lab) -> None:
     audit = AuditLog(api_lab)
     clients = {name: Client(ClientConfig(name, str(api_lab.kubeconfig), 60)) for name in ("control", "k8s-1", "k8s-2")}
-    state = read_operator_state(clients["control"], PARAMS, clients, ["k8s-2"])
+    state = read_operator_state(clients["control"], to_spec(SharedSpec, PARAMS), clients, ["k8s-2"])
     assert {*state.uids} == {"control", "k8s-1"} and state.uids["control"] == get_control_plane_uid(api_lab)
     assert {*state.servers} == {*clients}
     assert audit.count("k8s-1").total() == 1 and audit.count("k8s-2").total() == 0

@@ -12,11 +12,12 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd impo
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.rules import ports as rules
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.objects import object_path
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.database import Database
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.pod_settings import POD_OPTIONS
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.etcd import EtcdSpec
 from helpers.kubeblocks import make_client, make_namespace
 from helpers.objects import create_objects
 from helpers.playbooks import AuditLog, kubectl
+from helpers.specs import to_spec
 from helpers.waiting import wait_until
 from lab.settings import Lab
 
@@ -38,15 +39,17 @@ def make_ports(lab: Lab, name: str) -> ports._Ports:
     return ports._Ports(make_client(lab, CONTEXT), Database(NAMESPACE, name, "etcd", [CONTEXT], 1))
 
 
-def make_module(*accept: str) -> Module:
+def make_module(*accept: str) -> Module[EtcdSpec]:
     """Return a module that accepts these risks, waits for nothing, and has the default options for Pods."""
     return Module(
-        {
-            "accept": accept,
-            "wait_timeout": 0,
-            "probe_image": "bash",
-        }
-        | {name: each["default"] for name, each in POD_OPTIONS.items()}
+        to_spec(
+            EtcdSpec,
+            {
+                "accept": accept,
+                "wait_timeout": 0,
+                "probe_image": "bash",
+            },
+        )
     )
 
 

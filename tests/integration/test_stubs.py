@@ -13,9 +13,11 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.obje
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks import stubs
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.database import Database
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.shared import OneContextSpec
 from helpers.kubeblocks import make_client, make_namespace
 from helpers.objects import create_objects
 from helpers.playbooks import AuditLog, make_contexts
+from helpers.specs import to_spec
 from lab.settings import Lab
 
 NAMESPACE, CONTEXTS = "stubs", ["k8s-1", "k8s-2"]
@@ -39,7 +41,7 @@ def _delete_stubs(lab: Lab) -> Iterator[None]:
 def create(lab: Lab, name: str) -> bool:
     """Create the stubs of the etcd ``name`` in both data planes, and return whether anything changed."""
     params = {"kubeconfig": str(lab.kubeconfig), "context": "control", "contexts": make_contexts(lab)}
-    module = Module(params | {"operator_namespace": NAMESPACE, "request_timeout": 60.0})
+    module = Module(to_spec(OneContextSpec, params | {"operator_namespace": NAMESPACE, "request_timeout": 60.0}))
     return bool(stubs.create_stubs(module, Database(NAMESPACE, name, "etcd", CONTEXTS, 2, line=OLDER))["changed"])
 
 

@@ -31,11 +31,14 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresq
     render,
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.setup import DEFINITION, Setup
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.failover import FailoverSpec
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.shared import SharedSpec
 from helpers.certificates import find_ca_risks, make_ca_secret, read_secret
 from helpers.kubeblocks import install_crds, make_client, make_cluster, make_namespace
 from helpers.objects import create_objects
 from helpers.playbooks import AuditLog, call_module, kubectl, make_contexts, run_in_both_ways, write_kubeconfig
 from helpers.preflight import DATA_PLANES
+from helpers.specs import to_spec
 from lab.settings import Lab
 
 NAMESPACE = "certificates"
@@ -248,7 +251,12 @@ def test_only_the_recorded_cluster_gets_keys_when_it_returns(lab: Lab, etcd: Etc
     params = {**etcd.access, "operator_namespace": "kb-system", "contexts": make_contexts(lab, kubeconfigs=wrong)}
     with create_objects(lab, "control", body):
         for check_mode, expected in ((True, []), (False, ["k8s-1"])):
-            assert reconnect(Module(params, check_mode), control, Contexts(params).clients(), PLACEMENT)
+            assert reconnect(
+                Module(to_spec(FailoverSpec, params), check_mode),
+                control,
+                Contexts(to_spec(SharedSpec, params)).clients(),
+                PLACEMENT,
+            )
             assert [context for context in DATA_PLANES if name in list_secrets(lab, context)] == expected
 
 

@@ -22,12 +22,14 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblock
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.objects import render
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.setup import ANNOTATION, Setup
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.operations import UninstallSpec
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._uninstall import remover
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._uninstall.journal import Journal, write_journal
 from helpers.kubeblocks import make_client, make_manifest, make_namespace, make_object
 from helpers.objects import create_node, create_objects
 from helpers.playbooks import call_module, make_contexts, write_kubeconfig
 from helpers.preflight import DATA_PLANES
+from helpers.specs import to_spec
 from lab.settings import Lab
 
 OWN, OF_TENANT = "unmanaged", "team-7"
@@ -167,7 +169,7 @@ def test_pod_of_a_lost_node_is_given_up_only_when_it_is_overdue(lab: Lab, monkey
     client = make_client(lab, "k8s-1")
 
     def delete(seconds: float) -> None:
-        deletion = remover.Remover(Module({"wait_timeout": seconds}, output=print), client)
+        deletion = remover.Remover(Module(to_spec(UninstallSpec, {"wait_timeout": seconds}), output=print), client)
         deletion.delete_all(lambda: deletion.list_kind("v1", "Pod", OWN))
 
     with create_node(lab, "k8s-1"), create_objects(lab, "k8s-1", pod):

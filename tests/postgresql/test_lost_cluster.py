@@ -63,10 +63,8 @@ def test_unsafe_database_fails_the_check(tmp_path: Path) -> None:
     with make_postgresql(tmp_path, parameters={"synchronous_commit": "local"}) as database:
         database.start()
         old, *others = database.await_healthy()
-        assert all(
-            "another synchronous_commit" in str(line)
-            for line in find_dangers("db/one", database.read_samples()) or [""]
-        )
+        dangers = find_dangers("db/one", database.read_samples())
+        assert dangers and all("another synchronous_commit" in each.message for each in dangers)
         with frozen(old.member, "patroni"), cut_off(database, old):
             database.await_writes(*others)
             successors = database.read_rows(others)[-1].ended

@@ -19,7 +19,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module im
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql import users as users_module
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.logins import LoginSecrets
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.passwords import replace_passwords
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.roll import MemberRoll
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.roll import SetupRoll
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules import contents, roles
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.logins import Login
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.roles import (
@@ -27,6 +27,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresq
     Catalog,
     Step,
 )
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.postgresql import PostgresqlSpec
 from helpers.local_changes import complete_entries, declare
 from helpers.local_postgresql import LocalPostgreSQL
 from helpers.teams import IS_SLEEPING, Teams, make_traps
@@ -385,8 +386,8 @@ def test_secret_only_leads_to_a_database_that_can_be_used(teams: Teams, monkeypa
     monkeypatch.setattr(users_module.Users, "_record", lambda self, logins: self._lock() or record.update(logins) or [])
 
     def update(databases: list[dict[str, Any]], *accept: str, **user: str) -> str:
-        def run(module: Module) -> None:
-            users_module.Users(MemberRoll(module, teams.database.clients, teams.database.cluster, bool)).update()
+        def run(module: Module[PostgresqlSpec]) -> None:
+            users_module.Users(SetupRoll(module, teams.database.clients, teams.database.cluster, bool)).update()
 
         bank = {"name": "bank", "secret_namespaces": ["bank"], **user}
         entries = complete_entries(users=[bank], databases=databases, slots=[], new_passwords=[])

@@ -75,3 +75,15 @@ def test_context_of_a_task_is_not_looked_for_in_the_kubeconfig_of_its_host() -> 
 def test_only_clusters_have_a_context() -> None:
     assert read_inventory("crd_bundle", {}, kubeblocks_context="admin@east")["context"] == "admin@east"
     assert "context" not in read_inventory("crd_bundle", {}, group_names=["ungrouped"])
+
+
+def test_entry_of_a_database_wins_over_variables_and_loses_to_the_task() -> None:
+    variables = {"postgresql_storage": "2Gi", "postgresql_version": 16, "postgresql_backup_hour": 1}
+    entry = {"storage": "3Gi", "pool_size": 5, "backup_keep_days": 7}
+    options = read_inventory("postgresql_cluster", {"entry": entry, "pool_size": 6}, **variables)
+    assert options == OF_HOST | {"storage": "3Gi", "version": 16, "backup": {"hour": 1, "keep_days": 7}}
+
+
+def test_false_and_zero_are_values() -> None:
+    assert read_inventory("etcd_cluster", {}, etcd_tls=False)["tls"] is False
+    assert read_inventory("postgresql_cluster", {"entry": {"drain_seconds": 0}})["drain_seconds"] == 0

@@ -2,9 +2,7 @@
 
 from __future__ import annotations
 
-import importlib
 import itertools
-from pathlib import Path
 from typing import Any
 
 import pytest
@@ -16,6 +14,8 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._context_n
     make_aliases,
     make_valid_name,
 )
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.shared import ContextSpec
+from helpers.specs import to_specs
 
 EKS = "arn:aws:eks:eu-west-1:1234:cluster/db"
 KUBEADM = "kubernetes-admin@kubernetes"
@@ -107,7 +107,7 @@ CASES: dict[str, tuple[list[dict[str, Any]], dict[str, str], list[str]]] = {
 @pytest.mark.parametrize("name", CASES)
 def test_names(name: str) -> None:
     contexts, recorded, expected = CASES[name]
-    assert list(choose_names(contexts, recorded).values()) == expected
+    assert list(choose_names(to_specs(ContextSpec, contexts), recorded).values()) == expected
 
 
 def record(contexts: list[dict[str, Any]], names: dict[str, str]) -> dict[str, str]:
@@ -134,12 +134,12 @@ def test_names_never_change() -> None:
             continue
         before = [make_context(A, first, requested[0]), make_context(B, second, requested[1])]
         after = [make_context(A, first, requested[2]), make_context(B, second, requested[3])]
-        names = choose_names(before, {})
+        names = choose_names(to_specs(ContextSpec, before), {})
         if len(set(names.values())) == 2:
-            assert choose_names(after, record(before, names)) == names
+            assert choose_names(to_specs(ContextSpec, after), record(before, names)) == names
             count += 1
         if EKS not in (first, second):
-            assert choose_names(after, {first: "", second: ""}) == {A: first, B: second}
+            assert choose_names(to_specs(ContextSpec, after), {first: "", second: ""}) == {A: first, B: second}
             count += 1
     assert count > 2000
 
@@ -156,8 +156,8 @@ def test_names_never_change() -> None:
     ],
 )
 def test_record_is_only_read_if_names_differ(context: dict[str, Any], expected: bool) -> None:
-    assert is_record_needed([context]) == expected
-    assert is_record_needed([make_context("control"), context]) == expected
+    assert is_record_needed(to_specs(ContextSpec, [context])) == expected
+    assert is_record_needed(to_specs(ContextSpec, [make_context("control"), context])) == expected
 
 
 def test_names_that_people_type() -> None:
@@ -165,22 +165,12 @@ def test_names_that_people_type() -> None:
         return {"name": host, "context": name, "kubeconfig_context": kubeconfig_context}
 
     north, south = make_chosen("north", A, KUBEADM), make_chosen("south", "south", KUBEADM)
-    assert make_aliases([north]) == {"north": A, A: A, KUBEADM: A}
-    assert make_aliases([north, south]) == {"north": A, A: A, "south": "south"}
+    assert make_aliases(to_specs(ContextSpec, [north])) == {"north": A, A: A, KUBEADM: A}
+    assert make_aliases(to_specs(ContextSpec, [north, south])) == {"north": A, A: A, "south": "south"}
     # The name in KubeBlocks comes first.
-    assert make_aliases([make_chosen(A, B, "x"), make_chosen(B, A, "y")]) == {A: A, B: B, "x": B, "y": A}
-
-
-def test_modules_with_contexts_know_where_the_record_is() -> None:
-    """Check that each module with the option ``contexts`` also has the option ``operator_namespace``.
-
-    Otherwise the module would look for the record of contexts in the namespace of a database.
-    """
-    folder = Path(__file__).parents[2] / "plugins" / "modules"
-    collection = "ansible_collections.kubeblocks.multicluster.plugins"
-    specs = {
-        path.stem: importlib.import_module(f"{collection}.modules.{path.stem}").ARGUMENT_SPEC
-        for path in folder.glob("*.py")
+    assert make_aliases(to_specs(ContextSpec, [make_chosen(A, B, "x"), make_chosen(B, A, "y")])) == {
+        A: A,
+        B: B,
+        "x": B,
+        "y": A,
     }
-    without = {name for name, spec in specs.items() if "contexts" in spec and "operator_namespace" not in spec}
-    assert without == set()

@@ -32,7 +32,10 @@ FAILURE_DOMAINS = {f"failure_domain.{key}" for key in ("boot_id", "machine_id", 
 
 def find_ids_in_code() -> set[str]:
     """Return the ids of all findings, by searching the modules and their utilities for strings of that form."""
-    paths = [path for path in (ROOT / "plugins").rglob("*.py") if path.name != "catalog.py"]
+    paths = [
+        path for path in (ROOT / "plugins").rglob("*.py") if path.name != "catalog.py" and "_guard" not in path.parts
+    ]
+    paths.append(ROOT / "plugins/module_utils/_guard/backup/recovery.py")
     text = "\n".join(path.read_text() for path in paths)
     text += "".join(
         f'"{name}"' for name in re.findall(r"\bid: (\S+)", (ROOT / "roles/report/tasks/main.yml").read_text())
@@ -79,7 +82,7 @@ def test_no_module_returns_results() -> None:
 
 def list_documents() -> list[Path]:
     """Return the paths of all Markdown documents of the project."""
-    patterns = ("*.md", "docs/**/*.md", "roles/*/README.md")
+    patterns = ("*.md", "docs/**/*.md", "roles/*/README.md", "plugins/**/README.md")
     return [path for pattern in patterns for path in ROOT.glob(pattern)]
 
 

@@ -5,6 +5,8 @@ from __future__ import annotations
 import pytest
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._engines import choose_database, find_engine
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.shared import DatabaseName
+from helpers.specs import to_spec
 
 
 @pytest.mark.parametrize(
@@ -22,5 +24,5 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._engines i
 def test_engine_of_a_component(component: str, option: str, definition: str, expected: str | None) -> None:
     names = {"namespace": "a", "name": "b"}
     cluster = {"metadata": names, "spec": {"componentSpecs": [{"name": component, "componentDef": definition}]}}
-    engine = find_engine(choose_database(cluster, {**names, "component": option}).definition)
+    engine = find_engine(choose_database(cluster, to_spec(DatabaseName, {**names, "component": option})).definition)
     assert (engine.name if engine else None) == expected

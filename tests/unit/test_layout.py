@@ -12,6 +12,7 @@ PLUGINS = Path(__file__).parents[2] / "plugins"
 COLLECTION = "ansible_collections.kubeblocks.multicluster.plugins."
 # From the lowest layer up. Packages of one layer do not import each other.
 LAYERS: list[set[str]] = [
+    {"_spec"},
     {"_report", "_context_names", "_guard", "_findings"},
     {"_kube"},
     {"_contexts"},
@@ -70,7 +71,9 @@ def get_all_imports(path: Path, known: frozenset[Path] = frozenset()) -> frozens
 def test_imports_only_from_lower_layers_and_without_cycles(path: Path) -> None:
     for target in get_imports(path):
         parts = [each.relative_to(PLUGINS).parts[:2] for each in (path, target)]
-        assert get_layer(target) < get_layer(path) or parts[0] == parts[1], f"{path} imports {target}"
+        assert (
+            get_layer(target) < get_layer(path) or parts[0] == parts[1] or parts[0][0] == parts[1][0] == "plugin_utils"
+        ), f"{path} imports {target}"
     assert path not in get_all_imports(path)
 
 

@@ -20,10 +20,22 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.kube
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._report import remember_secrets
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.checks import StatusSpec
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.shared import (
+    OneContextSpec,
+    SharedSpec,
+)
+from helpers.specs import to_spec
 
 HIDDEN = "*** hidden ***"
 # Assembled here, so that secret scanners do not report them.
 BEARER = ".".join(["eyJ" + "hbGciOiJSUzI1" * 2, "eyJ" + "pc3MiOiJrdWJl" * 3, "c2lnbmF0-dXJl_w" * 2])
+
+
+class WithoutInventory(SharedSpec):
+    """Hold the options of a made-up module that needs no contexts."""
+
+    NEEDS_CONTEXTS = False
 
 
 def make_pem(kind: str) -> str:
@@ -71,26 +83,35 @@ def make_failing_run(error: Exception) -> Callable[[Module], dict[str, Any]]:
 
 
 def test_results_have_changed() -> None:
-    assert execute(make_run(a=1), Module({})) == {"changed": False, "a": 1}
-    assert execute(make_run(changed=True), Module({})) == {"changed": True}
+    assert execute(make_run(a=1), Module(WithoutInventory())) == {"changed": False, "a": 1}
+    assert execute(make_run(changed=True), Module(WithoutInventory())) == {"changed": True}
 
 
 def test_diff_is_returned_only_if_requested() -> None:
     run = make_run(diff={"before": "", "after": "x"})
-    assert execute(run, Module({}, diff=True))["diff"] == {"before": "", "after": "x"}
-    assert "diff" not in execute(run, Module({}))
+    assert execute(run, Module(WithoutInventory(), diff=True))["diff"] == {"before": "", "after": "x"}
+    assert "diff" not in execute(run, Module(WithoutInventory()))
 
 
 def test_failures_keep_results() -> None:
-    result = execute(make_failing_run(ModuleError("no: see below", table=["a"], changed=True)), Module({}))
+    result = execute(
+        make_failing_run(ModuleError("no: see below", table=["a"], changed=True)), Module(WithoutInventory())
+    )
     assert result == {"changed": True, "failed": True, "msg": "no: see below", "table": ["a"]}
-    assert execute(make_failing_run(ModuleError("no")), Module({})) == {"changed": False, "failed": True, "msg": "no"}
-    assert execute(make_failing_run(ModuleError("no", failed=False, msg="yes")), Module({}))["failed"] is True
+    assert execute(make_failing_run(ModuleError("no")), Module(WithoutInventory())) == {
+        "changed": False,
+        "failed": True,
+        "msg": "no",
+    }
+    assert (
+        execute(make_failing_run(ModuleError("no", failed=False, msg="yes")), Module(WithoutInventory()))["failed"]
+        is True
+    )
 
 
 def test_api_errors_are_failures() -> None:
     error = ApiError("k8s-1", "get", "nodes", "forbidden", status=403, hint="Grant it.")
-    assert execute(make_failing_run(error), Module({})) == {
+    assert execute(make_failing_run(error), Module(WithoutInventory())) == {
         "changed": False,
         "failed": True,
         "msg": "k8s-1: cannot get nodes: forbidden (HTTP 403). Grant it.",
@@ -103,7 +124,9 @@ def test_unexpected_exceptions_show_no_secrets() -> None:
     A library may put the credential into its message, as http.client does with a header that it refuses.
     """
     remember_secrets(["of-an-administrator"])
-    result = execute(make_failing_run(ValueError("Invalid header b'Bearer of-an-administrator\\n'")), Module({}))
+    result = execute(
+        make_failing_run(ValueError("Invalid header b'Bearer of-an-administrator\\n'")), Module(WithoutInventory())
+    )
     assert result["failed"] and "ValueError: Invalid header b'Bearer *** hidden ***" in result["msg"]
     assert "of-an-administrator" not in str(result) and "Traceback" in result["exception"]
 
@@ -116,49 +139,55 @@ def test_errors_in_successful_results_show_no_secrets() -> None:
     remember_secrets(["of-an-administrator", "sesame"])
     run = make_run(contexts={"a": "bad of-an-administrator"}, problems=["bad sesame"], kubeconfig="/sesame/config")
     expected = {"contexts": {"a": f"bad {HIDDEN}"}, "problems": [f"bad {HIDDEN}"], "kubeconfig": "/sesame/config"}
-    assert execute(run, Module({})) == {"changed": False, **expected}
+    assert execute(run, Module(WithoutInventory())) == {"changed": False, **expected}
 
 
 def test_warnings_are_unique_and_kept_in_failures() -> None:
     def run(module: Module) -> dict[str, Any]:
         for text in ("one", "two", "one"):
             module.warn(text)
-        if module.params["fail"]:
+        if module.check_mode:
             raise ModuleError("no")
         return {}
 
-    for fail in (False, True):
-        assert execute(run, Module({"fail": fail}))["warnings"] == ["one", "two"]
-    assert "warnings" not in execute(make_run(), Module({}))
+    for fails in (False, True):
+        assert execute(run, Module(WithoutInventory(), check_mode=fails))["warnings"] == ["one", "two"]
+    assert "warnings" not in execute(make_run(), Module(WithoutInventory()))
+
+
+def test_module_that_needs_an_inventory_says_so() -> None:
+    assert "contexts: the inventory has none" in execute(make_run(), Module(StatusSpec(namespace="a", name="b")))["msg"]
 
 
 @pytest.mark.parametrize("name", RETURN_VALUES)
 def test_secrets_are_hidden(name: str) -> None:
     value, expected = RETURN_VALUES[name]
-    assert execute(make_run(value=value), Module({}))["value"] == expected
+    assert execute(make_run(value=value), Module(WithoutInventory()))["value"] == expected
 
 
 def test_secrets_are_hidden_in_failures_and_warnings() -> None:
-    assert execute(make_failing_run(ModuleError(f"no {BEARER}", body=BEARER)), Module({})) == {
+    assert execute(make_failing_run(ModuleError(f"no {BEARER}", body=BEARER)), Module(WithoutInventory())) == {
         "changed": False,
         "failed": True,
         "msg": f"no {HIDDEN}",
         "body": HIDDEN,
     }
     error = ApiError("k8s-1", "get", "nodes", f"bad {KEYS['PRIVATE KEY']}")
-    assert execute(make_failing_run(error), Module({}))["msg"] == f"k8s-1: cannot get nodes: bad {HIDDEN}."
+    assert (
+        execute(make_failing_run(error), Module(WithoutInventory()))["msg"] == f"k8s-1: cannot get nodes: bad {HIDDEN}."
+    )
 
     def run(module: Module) -> dict[str, Any]:
         module.warn(BEARER)
         return {}
 
-    assert execute(run, Module({}))["warnings"] == [HIDDEN]
+    assert execute(run, Module(WithoutInventory()))["warnings"] == [HIDDEN]
 
 
 def test_keys_in_kubeconfigs_are_hidden() -> None:
     for key in KEYS.values():
         encoded = base64.b64encode(key.encode()).decode()
-        text = execute(make_run(value=f"client-key-data: {encoded}\nserver: x"), Module({}))["value"]
+        text = execute(make_run(value=f"client-key-data: {encoded}\nserver: x"), Module(WithoutInventory()))["value"]
         assert encoded not in text
         assert text.startswith("client-key-data: ")
         assert text.endswith("\nserver: x")
@@ -168,17 +197,19 @@ def test_kubeconfig_of_a_context(monkeypatch: pytest.MonkeyPatch, tmp_path: Path
     monkeypatch.setenv("HOME", str(tmp_path))
     monkeypatch.delenv("KUBECONFIG", raising=False)
     assert get_default_kubeconfig() == str(tmp_path / ".kube" / "config")
-    assert make_client_config({"context": "a", "kubeconfig": None}, 2) == ClientConfig(
+    assert make_client_config(to_spec(OneContextSpec, {"context": "a", "kubeconfig": None}), 2) == ClientConfig(
         "a", str(tmp_path / ".kube" / "config"), 2
     )
     monkeypatch.setenv("KUBECONFIG", "/one:/two")
-    assert make_client_config({"context": "a"}, 3) == ClientConfig("a", "/one:/two", 3)
-    assert make_client_config({"context": "a", "kubeconfig": "/three"}, 3) == ClientConfig("a", "/three", 3)
+    assert make_client_config(to_spec(OneContextSpec, {"context": "a"}), 3) == ClientConfig("a", "/one:/two", 3)
+    assert make_client_config(to_spec(OneContextSpec, {"context": "a", "kubeconfig": "/three"}), 3) == ClientConfig(
+        "a", "/three", 3
+    )
 
 
 def test_displayed_lines_have_no_secrets() -> None:
     lines: list[str] = []
-    Module({}, output=lines.append).display(
+    Module(WithoutInventory(), output=lines.append).display(
         "helm: http://user:s3cretpw@charts.example.net is not a repository", "a plain row"
     )
     assert lines[0] == "helm: http://*** hidden ***@charts.example.net is not a repository"
@@ -215,7 +246,7 @@ def test_task_of_site_is_repeated_after_a_timeout(
             raise ApiError("k8s-3", "get", "pods", reasons[len(made) - 1])
         return {}
 
-    result = execute(run, Module({}, is_patient=is_patient))
+    result = execute(run, Module(WithoutInventory(), is_patient=is_patient))
     assert len(made) == calls and result.get("msg", "").endswith(message)
     assert result.get("failed", False) == bool(message)
 
@@ -236,5 +267,5 @@ def test_timeout_within_another_error(made: list[Module], message: str, wait_tim
         made.append(module)
         raise ModuleError(message)
 
-    result = execute(run, Module({"wait_timeout": wait_timeout}, is_patient=True))
+    result = execute(run, Module(to_spec(WithoutInventory, {"wait_timeout": wait_timeout}), is_patient=True))
     assert (len(made), result["msg"]) == (calls, message)

@@ -3,20 +3,18 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
 from dataclasses import replace
 from pathlib import Path
-from typing import Any, Protocol
+from typing import Protocol
 
 from .._kube.errors import ModuleError
-from .bucket import BUCKET_OPTION, Bucket
+from .._spec.operations import StoreSpec
+from .bucket import Bucket
 from .folder import Folder
 from .rules.manifest import COMPLETE, DELETING, Backup, is_usable, parse_manifest, select_manifests
 from .rules.retention import find_doubt
 
 LATEST = "latest"
-# Keep in sync with plugins/doc_fragments/_backup.py.
-STORE_OPTIONS: dict[str, Any] = {"folder": {"type": "path", "required": True}, "s3": BUCKET_OPTION}
 
 
 class Store(Protocol):
@@ -54,13 +52,13 @@ class Store(Protocol):
         """Delete a file and its temporary file, as far as they exist."""
 
 
-def open_store(params: Mapping[str, Any]) -> Store:
+def open_store(spec: StoreSpec) -> Store:
     """Return the bucket that a module's option ``s3`` names, or else the folder in its option ``folder``.
 
     Raises ModuleError if the options cannot be used.
     """
-    folder = Folder(params["folder"])
-    return Bucket(params["s3"], folder) if params["s3"] else folder
+    folder = Folder(spec.folder or "")
+    return Bucket(spec.s3, folder) if spec.s3 else folder
 
 
 def list_backups(store: Store, database: str) -> tuple[list[Backup], dict[str, int]]:

@@ -7,12 +7,13 @@ or results.
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import Any
 
 from .._kube.errors import ModuleError
+from .._spec.operations import BucketSpec
 from .folder import Folder
 
 with suppress(ImportError):  # only needed for S3; _make_client reports if it is missing
@@ -22,19 +23,6 @@ with suppress(ImportError):  # only needed for S3; _make_client reports if it is
     from botocore.exceptions import BotoCoreError, ClientError
     from s3transfer.exceptions import RetriesExceededError
 
-BUCKET_OPTION: dict[str, Any] = {
-    "type": "dict",
-    "options": {
-        "bucket": {"type": "str", "required": True},
-        "prefix": {"type": "str", "default": ""},
-        "endpoint_url": {"type": "str"},
-        "region": {"type": "str"},
-        "profile": {"type": "str"},
-        "secret": {"type": "str", "no_log": False},
-        "ca_cert": {"type": "path"},
-        "addressing_style": {"type": "str", "choices": ["path", "virtual"]},
-    },
-}
 _MISSING_LIBRARY = (
     "s3: cannot be used, because the Python package boto3 is missing where the task runs. Install it for that Python, "
     "for example: pip install boto3"
@@ -51,9 +39,9 @@ class Bucket:
     download. The methods raise ModuleError.
     """
 
-    def __init__(self, options: Mapping[str, Any], folder: Folder) -> None:
+    def __init__(self, options: BucketSpec, folder: Folder) -> None:
         self._options, self._folder = options, folder
-        self._bucket, self._prefix = options["bucket"], options["prefix"]
+        self._bucket, self._prefix = options.bucket, options.prefix
         self.client = _make_client(options)
 
     @property
@@ -131,10 +119,10 @@ class Bucket:
             ) from problem
 
 
-def _make_client(options: Mapping[str, Any]) -> Any:
+def _make_client(options: BucketSpec) -> Any:
     """Return boto3's S3 client for the option ``s3``, or raise ModuleError if that is wrong or boto3 is missing."""
     try:
-        session = boto3.session.Session(profile_name=options["profile"], region_name=options["region"])
+        session = boto3.session.Session(profile_name=options.profile, region_name=options.region)
     except NameError as problem:
         raise ModuleError(_MISSING_LIBRARY) from problem
     except BotoCoreError as problem:
@@ -142,22 +130,22 @@ def _make_client(options: Mapping[str, Any]) -> Any:
     try:
         return session.client(
             "s3",
-            endpoint_url=options["endpoint_url"],
-            verify=options["ca_cert"],
+            endpoint_url=options.endpoint_url,
+            verify=options.ca_cert,
             config=_make_config(options),
         )
     except (BotoCoreError, ValueError) as problem:
         raise ModuleError(f"s3: {problem}. Correct the options in s3.") from problem
 
 
-def _make_config(options: Mapping[str, Any]) -> Any:
+def _make_config(options: BucketSpec) -> Any:
     """Return the timeouts, retries, checksum settings and addressing style for boto3's S3 client."""
     settings: dict[str, Any] = {}
-    if options["endpoint_url"]:
+    if options.endpoint_url:
         known = [name for name in _CHECKSUM_SETTINGS if name in Config.OPTION_DEFAULTS]  # older versions add none
         settings = dict.fromkeys(known, "when_required")
-    if options["addressing_style"]:
-        settings["s3"] = {"addressing_style": options["addressing_style"]}
+    if options.addressing_style:
+        settings["s3"] = {"addressing_style": options.addressing_style}
     return Config(
         connect_timeout=_CONNECT_SECONDS, read_timeout=_READ_SECONDS, retries={"mode": "standard"}, **settings
     )

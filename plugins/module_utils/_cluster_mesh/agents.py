@@ -45,7 +45,7 @@ def get_mesh_members(contexts: Contexts, control_plane: Client, namespace: str) 
     """
     configs = select_members(make_mesh_config(entry) for entry in contexts.values())
     marked_contexts = read_unavailable_contexts(control_plane, namespace)
-    marked = [config.context for config in configs if contexts[config.context]["context"] in marked_contexts]
+    marked = [config.context for config in configs if contexts[config.context].context in marked_contexts]
     available = [config for config in configs if config.context not in marked]
     return [MeshMember(config.context, config.cluster, config.id) for config in available], marked
 

@@ -15,6 +15,7 @@ from .._kube.client import Client
 from .._kube.cluster_info import get_ipv4_addresses, is_ready, read_service_networks
 from .._kube.objects import read_secret
 from .._kube.parallel import query_all
+from .._spec.shared import ContextSpec
 from .rules.compatibility import check_cas, check_existing_clusters
 from .rules.config import MeshConfig, check_configs, select_members
 from .rules.helm_values import CERTGEN
@@ -120,7 +121,7 @@ def _read_node_ports(client: Client) -> dict[int, str]:
     }
 
 
-ContextEntries = Mapping[str, Mapping[str, Any]]  # name in the inventory → entry of the context
+ContextEntries = Mapping[str, ContextSpec]  # name in the inventory → entry of the context
 ClusterFacts = dict[str, dict[str, Any]]  # name in the inventory → facts, or ``problem``
 
 
@@ -161,16 +162,14 @@ def select_answered(clusters: ClusterFacts) -> ClusterFacts:
     return {name: entry for name, entry in clusters.items() if "problem" not in entry}
 
 
-def make_mesh_config(context: Mapping[str, Any]) -> MeshConfig:
+def make_mesh_config(context: ContextSpec) -> MeshConfig:
     """Return the MeshConfig for an entry of the option ``contexts``, with defaults for what it does not set.
 
     An entry without ``mesh`` gets the ID 0, and so is not part of the mesh.
     """
-    given = {key: value for key, value in (context.get("mesh") or {"id": 0}).items() if value is not None}
+    given = {key: value for key, value in (context.mesh or {"id": 0}).items() if value is not None}
     field_names = {field.name for field in fields(MeshConfig)}
-    return MeshConfig(
-        **{"context": context["name"], **{key: value for key, value in given.items() if key in field_names}}
-    )
+    return MeshConfig(**{"context": context.name, **{key: value for key, value in given.items() if key in field_names}})
 
 
 def _check_clusters(
@@ -180,7 +179,7 @@ def _check_clusters(
     certificates: str,
 ) -> list[Finding]:
     """Run the checks of the mesh that need facts from the clusters: networks, nodes, an existing Cilium and CAs."""
-    clusters = {name: {**entry, "pools": contexts[name].get("pools") or []} for name, entry in answered.items()}
+    clusters = {name: {**entry, "pools": contexts[name].pools or []} for name, entry in answered.items()}
     findings = check_networks(configs.values(), clusters) + check_nodes(configs.values(), clusters)
     findings += check_existing_clusters(
         [config for name, config in configs.items() if is_managed(contexts[name])], clusters
@@ -211,9 +210,9 @@ def _check_dropped_clusters(configs: Mapping[str, MeshConfig], answered: Cluster
     ]
 
 
-def is_managed(context: Mapping[str, Any]) -> bool:
+def is_managed(context: ContextSpec) -> bool:
     """Return whether this collection installs Cilium in a context, which it does unless ``manage`` is false."""
-    return (context.get("mesh") or {}).get("manage") is not False
+    return (context.mesh or {}).get("manage") is not False
 
 
 def _check_unreachable(clusters: ClusterFacts) -> list[Finding]:

@@ -46,16 +46,16 @@ def find_disconnected(
     }
     dead = {*get_active_marks(marks)} & (found_dead | given_up)
     dead |= set(assume_dead)
-    dead_members = [name for name in members if contexts[name]["context"] in dead]
+    dead_members = [name for name in members if contexts[name].context in dead]
     record = (read_record(control_plane, namespace) or {}) if dead_members else {}
 
     def known(name: str) -> Any:
-        context = contexts[name]["context"]
+        context = contexts[name].context
         return (marks.get(context, {}).get("identity") or record.get(context) or {}).get("uid")
 
     def has_returned(name: str) -> bool:
         client = contexts.client(name)
-        pods = [member for member, context in old_members.items() if context == contexts[name]["context"]]
+        pods = [member for member, context in old_members.items() if context == contexts[name].context]
         return read_cluster_uid(client) == known(name) and not any(_has_pod(client, *member) for member in pods)
 
     answers = query_with_retry(dead_members, has_returned, 2 * contexts.timeout)

@@ -34,6 +34,7 @@ from .._kubeblocks.engine import Engine
 from .._kubeblocks.rules.engine import Target, Times
 from .._kubeblocks.rules.pod_settings import PodSettings, adapt_pod_settings
 from .._module import Module
+from .._spec.checks import EndpointsSpec
 from .rules import addresses as rules
 
 with suppress(ImportError):  # without it the expiry of a certificate stays unknown
@@ -43,7 +44,10 @@ _DEADLINE_MARGIN = 0.3  # seconds of the deadline reserved for deleting the Job
 
 
 def probe_addresses(
-    module: Module, contexts: Contexts, clusters: Mapping[str, Mapping[str, Any]], members: Sequence[rules.Member]
+    module: Module[EndpointsSpec],
+    contexts: Contexts,
+    clusters: Mapping[str, Mapping[str, Any]],
+    members: Sequence[rules.Member],
 ) -> tuple[dict[str, dict[str, str]], dict[str, str]]:
     """Test all addresses of the members from this host and from inside every cluster that answered, all at once.
 
@@ -63,15 +67,15 @@ def probe_addresses(
 
     def query(vantage: str) -> tuple[str, str, Times]:
         if vantage == rules.HOST:
-            times, found_protocols = probe_from_host(targets, 1.0, module.params["deadline"] - _DEADLINE_MARGIN)
+            times, found_protocols = probe_from_host(targets, 1.0, module.spec.deadline - _DEADLINE_MARGIN)
             protocols.update(found_protocols)
             return "host", "", times
-        settings = adapt_pod_settings(operator, module.params, in_control_plane=vantage == contexts.control)
-        client = contexts.client(vantage, module.params["deadline"])
+        settings = adapt_pod_settings(operator, module.spec, in_control_plane=vantage == contexts.control)
+        client = contexts.client(vantage, module.spec.deadline)
         return _probe_from_cluster(module, client, clusters[vantage], record, settings, targets)
 
     sources = [rules.HOST, *(context for context in contexts if not clusters[context]["error"])]
-    answers, problems = query_all(sources, query, module.params["deadline"]) if targets else ({}, {})
+    answers, problems = query_all(sources, query, module.spec.deadline) if targets else ({}, {})
     for address in addresses:
         target = format_host_port(address)
         address["reached"] = {vantage: answer[2].get(target) for vantage, answer in answers.items() if answer[2]}
@@ -86,7 +90,7 @@ def probe_addresses(
 
 
 def _probe_from_cluster(
-    module: Module,
+    module: Module[EndpointsSpec],
     client: Client,
     cluster: Mapping[str, Any],
     record: Mapping[str, Mapping[str, str]],
@@ -98,7 +102,7 @@ def _probe_from_cluster(
     Returns the method, the reason why the cluster could not be queried or "", and the times, which are empty if there
     is such a reason.
     """
-    params = module.params
+    spec = module.spec
     running = [sample["pod"] for sample in cluster.get("samples", []) if not sample["error"]]
     try:
         if running:
@@ -106,18 +110,20 @@ def _probe_from_cluster(
         reason = _find_reason_for_no_pod(module, cluster, record.get(client.context, {}))
         if reason:
             return "not_checked", reason, {}
-        probe = ProbePod(params["operator_namespace"], params["probe_image"], [], {}, pod_settings)
-        return "probe", "", _probe_from_pod(client, probe, targets, params["deadline"] - _DEADLINE_MARGIN)
+        probe = ProbePod(spec.operator_namespace, spec.probe_image, [], {}, pod_settings)
+        return "probe", "", _probe_from_pod(client, probe, targets, spec.deadline - _DEADLINE_MARGIN)
     except (ProbeError, ApiError) as problem:
         return "no_answer", get_probe_reason(problem), {}
 
 
-def _find_reason_for_no_pod(module: Module, cluster: Mapping[str, Any], recorded: Mapping[str, str]) -> str:
+def _find_reason_for_no_pod(
+    module: Module[EndpointsSpec], cluster: Mapping[str, Any], recorded: Mapping[str, str]
+) -> str:
     """Return why no probe Pod may be created in a cluster, or "" if it may be created.
 
     A Pod is only created on request, not in check mode, and only in the cluster that was recorded for this context.
     """
-    if module.params["in_cluster"] != "always":
+    if module.spec.in_cluster != "always":
         return "it has no running member, and creating Pods is disabled"
     if module.check_mode:
         return "check mode creates no Pods"
@@ -196,9 +202,11 @@ def _probe_from_pod(client: Client, probe: ProbePod, targets: Sequence[Target], 
     return _parse_times(run_probe(client, pod, timeout), targets)
 
 
-def _probe_from_member(module: Module, engine: Engine, client: Client, pod: str, targets: Sequence[Target]) -> Times:
+def _probe_from_member(
+    module: Module[EndpointsSpec], engine: Engine, client: Client, pod: str, targets: Sequence[Target]
+) -> Times:
     """Return the connection times from the Pod of a member, or raise ApiError if it does not answer in time."""
-    namespace, seconds = module.params["namespace"], module.params["deadline"] - _DEADLINE_MARGIN
+    namespace, seconds = module.spec.namespace, module.spec.deadline - _DEADLINE_MARGIN
     if times := engine.time_addresses(client, namespace, pod, targets, seconds):
         return times
     command = ["env", *map("=".join, _make_environment(targets).items()), "bash", "-c", CONNECT_SCRIPT]

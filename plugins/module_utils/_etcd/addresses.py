@@ -18,21 +18,22 @@ from .._kubeblocks.rules.services import list_usable_addresses
 from .._kubeblocks.services import list_peer_services
 from .._module import Module
 from .._run_lock import hold_lock
+from .._spec.shared import DatabaseSpec
 from .member_pods import find_member_pods
 from .rules.cluster_object import ETCD
 from .rules.services import PEER_PORT
 from .running import RunningEtcd
 
 
-def update_peer_urls(module: Module) -> dict[str, Any] | None:
+def update_peer_urls(module: Module[DatabaseSpec]) -> dict[str, Any] | None:
     """Write the new address of each member's load balancer into etcd's member list, and restart that member.
 
     Returns ``changed`` for the module's result, or None if no member shows the member list, as while etcd has no
     quorum. A member is only restarted if the others have a quorum without it. Holds the Lease during each change.
     Raises ApiError and ModuleError.
     """
-    params, control = module.params, module.client()
-    cluster = control.get(cluster_path(params["namespace"], params["name"]))
+    spec, control = module.spec, module.client()
+    cluster = control.get(cluster_path(spec.namespace, spec.name))
     database = parse_database(cluster, ETCD) if cluster else None
     if database is None or not database.has_unique_services:
         return {"changed": False}
@@ -48,7 +49,7 @@ def update_peer_urls(module: Module) -> dict[str, Any] | None:
     for member, url in sorted(moved, key=lambda move: move[0]["name"] in working):
         module.display(f"{database.key}: {'would ' if module.check_mode else ''}give {member['name']} the URL {url}")
         if not module.check_mode:
-            with hold_lock(module, control, params["operator_namespace"], []):
+            with hold_lock(module, control, spec.operator_namespace, []):
                 _move_member(etcd, member, url)
     return {"changed": bool(moved)}
 
@@ -74,8 +75,8 @@ def _move_member(etcd: RunningEtcd, member: ListedMember, url: str) -> None:
     gives up, which has taken three to five minutes. The restart ends these connections. It comes first, so that a run
     that was killed repeats it.
     """
-    name, timeout = member["name"], etcd.module.params["wait_timeout"]
-    credentials = read_credentials(etcd.module.params["credentials_secret"])
+    name, timeout = member["name"], etcd.module.spec.wait_timeout
+    credentials = read_credentials(etcd.module.spec.credentials_secret)
     working = etcd.list_working_members()
     others = [pod for pod in working if pod != name]
     if not working:

@@ -5,6 +5,7 @@ from __future__ import annotations
 
 import secrets
 from collections.abc import Callable, Mapping, Sequence
+from dataclasses import replace
 from typing import Any
 
 from .._contexts import Contexts
@@ -25,6 +26,8 @@ from .._kubeblocks.rules.placement import check_placement_names
 from .._kubeblocks.rules.pod_settings import changes_members, check_pod_metadata, make_pod_settings
 from .._kubeblocks.stubs import create_stubs
 from .._module import Module, join_results
+from .._spec.etcd import EtcdSpec
+from .._spec.shared import DeclaredSpec
 from .pod_settings import prepare_pod_settings, require_unmarked
 from .ports import close_ports
 from .rules.cluster_changes import require_safe_change, require_same_tls
@@ -41,40 +44,42 @@ from .rules.versions import find_tls_problem
 from .update import get_component
 
 
-def require_features(module: Module) -> None:
+def require_features(module: Module[EtcdSpec]) -> None:
     """Raise ModuleError if the options have invalid Pod metadata, or need a feature that KubeBlocks lacks.
 
     The features are TLS, a version or settings of etcd, and settings of the Pods. Whether they exist depends on the
     release series. Call this before anything is changed.
     """
-    params = module.params
-    key = f"{params['namespace']}/{params['name']}"
-    if findings := check_pod_metadata(key, params):
+    spec = module.spec
+    key = spec.key
+    if findings := check_pod_metadata(key, spec):
         raise ModuleError("\n".join(str(finding) for finding in findings))
-    settings = [params[each] for each in ("version", "heartbeat_interval", "election_timeout", "quota", "retention")]
+    settings = [spec.version, spec.heartbeat_interval, spec.election_timeout, spec.quota, spec.retention]
     requested = {
-        TLS: params["tls"],
+        TLS: spec.tls,
         ETCD_SETTINGS: any(settings),
-        POD_SETTINGS: changes_members(make_pod_settings(params)),
+        POD_SETTINGS: changes_members(make_pod_settings(spec)),
     }
     module.client().line.require(key, *filter(requested.get, requested))
 
 
-def require_requested_tls(module: Module) -> None:
+def require_requested_tls(module: Module[EtcdSpec]) -> None:
     """Raise ModuleError if the etcd cannot have the TLS setting that the module's options request.
 
     That is the case if the requested version is too old for TLS, or if an existing etcd has another TLS setting. Call
     this before anything is changed.
     """
-    params, desired = module.params, make_cluster(module.params)
-    if problem := find_tls_problem(params["version"]) if params["tls"] else "":
-        raise ModuleError(f"{params['namespace']}/{params['name']}: cannot give it TLS: {problem}.")
+    spec, desired = module.spec, make_cluster(module.spec)
+    if problem := find_tls_problem(spec.version) if spec.tls else "":
+        raise ModuleError(f"{spec.key}: cannot give it TLS: {problem}.")
     observed = module.client().get(object_path(desired))
     if observed and any(each["name"] == "etcd" for each in observed["spec"].get("componentSpecs") or []):
         require_same_tls(observed, desired)
 
 
-def apply_cluster(module: Module, create_certificates: Callable[[dict[str, Any]], dict[str, Any]]) -> dict[str, Any]:
+def apply_cluster(
+    module: Module[EtcdSpec], create_certificates: Callable[[dict[str, Any]], dict[str, Any]]
+) -> dict[str, Any]:
     """Create or update the Cluster of an etcd from the module's options, unless the change is unsafe.
 
     Before it writes the Cluster, it writes the stubs, the NetworkPolicies and the configuration, and waits until the
@@ -83,36 +88,34 @@ def apply_cluster(module: Module, create_certificates: Callable[[dict[str, Any]]
     Returns the module's result: ``changed``, ``objects``, ``diff`` if there is one, and ``cluster`` with ``namespace``
     and ``name``. Raises ApiError, and ModuleError if the change is refused.
     """
-    params, client = module.params, module.client()
-    observed = client.get(object_path(make_cluster(params)))
-    data_planes = Contexts(params).data
-    placement, clouds = _choose_placement(params, data_planes, observed), _choose_clouds(module, observed)
-    desired = make_cluster({**params, "placement": placement, "peer_clouds": clouds})
+    spec, client = module.spec, module.client()
+    observed = client.get(object_path(make_cluster(spec)))
+    data_planes = Contexts(spec).data
+    placement, clouds = _choose_placement(spec, data_planes, observed), _choose_clouds(module, observed)
+    desired = make_cluster(replace(spec, placement=placement, peer_clouds=clouds))
     desired["apiVersion"] = client.line.get_api(APPS)
-    _require_safe_exposure(params)
+    _require_safe_exposure(spec)
     if observed:
         _require_protection(module, observed)
     require_safe_change(client.context, observed, desired)
     if observed is None:
-        _require_creatable(params, client, desired, placement)
+        _require_creatable(spec, client, desired, placement)
     _keep_resolved_definition(observed, desired)
     if observed is None and ETCD_SETTINGS not in client.line.lacks:
-        desired["spec"]["componentSpecs"][0]["configs"] = [make_reference(params["name"])]
+        desired["spec"]["componentSpecs"][0]["configs"] = [make_reference(spec.name)]
     keep_other_settings(observed, desired)
-    add_pod_settings(desired, make_pod_settings(params))
+    add_pod_settings(desired, make_pod_settings(spec))
     require_unmarked(module, observed, desired)
     if observed and data_planes:
-        _require_growing_volumes(params, observed)
-    if observed is None and NAME_TAKEN in params["accept"]:
+        _require_growing_volumes(spec, observed)
+    if observed is None and NAME_TAKEN in spec.accept:
         desired["metadata"]["annotations"][NAME_ACCEPTED_ANNOTATION] = "true"
-    changes, settings = plan_changes([observed], [desired]), _plan_configuration(client, params, observed, desired)
-    result = summarize_steps([*changes, *settings]) | {
-        "cluster": {"namespace": params["namespace"], "name": params["name"]}
-    }
+    changes, settings = plan_changes([observed], [desired]), _plan_configuration(client, spec, observed, desired)
+    result = summarize_steps([*changes, *settings]) | {"cluster": {"namespace": spec.namespace, "name": spec.name}}
     if data_planes:  # first, so that no member ever runs without its stub and its NetworkPolicy
         database = parse_database(desired, "etcd")
         result = join_results(create_stubs(module, database), close_ports(module, database), result)
-    if observed is None and params["tls"]:
+    if observed is None and spec.tls:
         result = join_results(create_certificates(desired), result)
     if module.check_mode:
         return result
@@ -126,57 +129,55 @@ def apply_cluster(module: Module, create_certificates: Callable[[dict[str, Any]]
     return result
 
 
-def _require_creatable(
-    params: Mapping[str, Any], client: Client, desired: dict[str, Any], placement: Sequence[str]
-) -> None:
+def _require_creatable(spec: EtcdSpec, client: Client, desired: dict[str, Any], placement: Sequence[str]) -> None:
     """Raise ModuleError if there can be no new etcd with these options."""
-    if problem := find_volume_problem(params["storage"]):
-        raise ModuleError(f"cannot create {params['namespace']}/{params['name']}: {problem}.")
-    if data_planes := Contexts(params).data:
-        if findings := check_placement_names(placement, data_planes) + check_replicas(params["replicas"]):
+    if problem := find_volume_problem(spec.storage):
+        raise ModuleError(f"cannot create {spec.key}: {problem}.")
+    if data_planes := Contexts(spec).data:
+        if findings := check_placement_names(placement, data_planes) + check_replicas(spec.replicas):
             raise ModuleError("\n".join(str(finding) for finding in findings))
-        require_unused_name(params, client, desired)
+        require_unused_name(spec, client, desired)
 
 
-def _require_definition(module: Module) -> None:
+def _require_definition(module: Module[EtcdSpec]) -> None:
     """Wait for the ComponentDefinition, and raise ModuleError if the requested version is not offered."""
-    params, client = module.params, module.client()
-    wait_for_definition(module, client, params["definition"], params["wait_timeout"])
-    if params["version"]:
-        require_version(client, params["definition"], params["version"])
+    spec, client = module.spec, module.client()
+    wait_for_definition(module, client, spec.definition, spec.wait_timeout)
+    if spec.version:
+        require_version(client, spec.definition, spec.version)
 
 
-def _choose_clouds(module: Module, observed: Mapping[str, Any] | None) -> list[str]:
+def _choose_clouds(module: Module[EtcdSpec], observed: Mapping[str, Any] | None) -> list[str]:
     """Return the clouds whose annotations the members' load balancers get, and warn about those left out."""
-    params = module.params
-    clouds = select_clouds(observed, params["peer_clouds"])
-    others = [each for each in params["peer_clouds"] if each not in clouds and CLOUDS[each][params["peer_scope"]]]
-    if others and params["peer_exposure"] == LOAD_BALANCER:
-        key = f"{params['namespace']}/{params['name']}"
+    spec = module.spec
+    clouds = select_clouds(observed, spec.peer_clouds)
+    others = [each for each in spec.peer_clouds if each not in clouds and CLOUDS[each][spec.peer_scope]]
+    if others and spec.peer_exposure == LOAD_BALANCER:
+        key = spec.key
         module.warn(f"{key}: the load balancers of its members stay without the annotations for {', '.join(others)}.")
     return clouds
 
 
-def _require_protection(module: Module, observed: Mapping[str, Any]) -> None:
+def _require_protection(module: Module[DeclaredSpec], observed: Mapping[str, Any]) -> None:
     """Raise ModuleError if the Cluster is being deleted, or would lose its protection without consent.
 
     If the loss of the protection is accepted, a pending deletion is allowed to finish before the error is raised.
     """
     finish_deletion(module, observed)
-    findings = check_protection(observed, module.params["termination_policy"])
-    if blocking := select_blocking(findings, module.params["accept"]):
+    findings = check_protection(observed, module.spec.termination_policy)
+    if blocking := select_blocking(findings, module.spec.accept):
         raise ModuleError(str(blocking[0]))
 
 
-def _require_growing_volumes(params: Mapping[str, Any], observed: Mapping[str, Any]) -> None:
+def _require_growing_volumes(spec: EtcdSpec, observed: Mapping[str, Any]) -> None:
     """Raise ModuleError if a volume would have to grow, and its StorageClass does not allow that.
 
     If the operator cannot enlarge a volume, it tries again for ever, and does nothing else for this database.
     """
-    database, size, fixed = parse_database(observed, "etcd"), parse_size(params["storage"]), []
+    database, size, fixed = parse_database(observed, "etcd"), parse_size(spec.storage), []
     templates = get_component(observed)[1].get("volumeClaimTemplates") or []
     for pod in database.pods if any(parse_size(get_storage(each["spec"])) < size for each in templates) else ():
-        client = Contexts(params).client(database.get_context(pod))
+        client = Contexts(spec).client(database.get_context(pod))
         claim = client.get(f"{collection_path('v1', 'PersistentVolumeClaim', database.namespace)}/data-{pod}")
         classes = client.list("/apis/storage.k8s.io/v1/storageclasses")
         growing = [each["metadata"]["name"] for each in classes if each.get("allowVolumeExpansion")]
@@ -188,13 +189,13 @@ def _require_growing_volumes(params: Mapping[str, Any], observed: Mapping[str, A
             fixed.append(pod)
     if fixed:
         raise ModuleError(
-            f"{database.key}: cannot enlarge its volumes to {params['storage']}: their StorageClass does not allow "
+            f"{database.key}: cannot enlarge its volumes to {spec.storage}: their StorageClass does not allow "
             f"that. Replace them, then run again: repair -e repair_new_volumes={','.join(fixed)}"
         )
 
 
 def _plan_configuration(
-    client: Client, params: Mapping[str, Any], observed: Mapping[str, Any] | None, desired: Mapping[str, Any]
+    client: Client, spec: EtcdSpec, observed: Mapping[str, Any] | None, desired: Mapping[str, Any]
 ) -> list[Change]:
     """Return the change that writes the ConfigMap with the etcd's own configuration, if one is needed.
 
@@ -206,35 +207,33 @@ def _plan_configuration(
     if make_reference(metadata["name"])["configMap"] not in config_maps:
         return []
     token = f"{metadata['name']}-{secrets.token_hex(8)}"
-    body = make_config_map(metadata["namespace"], metadata["name"], token, params["storage"], has_tls=params["tls"])
+    body = make_config_map(metadata["namespace"], metadata["name"], token, spec.storage, has_tls=spec.tls)
     existing = client.get(object_path(body))
     return [Change(existing, body)] if observed is None or existing is None else []
 
 
-def _choose_placement(
-    params: Mapping[str, Any], data_planes: list[str], observed: Mapping[str, Any] | None
-) -> list[str]:
+def _choose_placement(spec: EtcdSpec, data_planes: list[str], observed: Mapping[str, Any] | None) -> list[str]:
     """Return the requested placement, or else the Cluster's current placement, or else all data planes.
 
     The current placement is preferred to all data planes so that a new data plane moves no member.
     """
     existing = (observed or {}).get("metadata", {}).get("annotations", {}).get(PLACEMENT_ANNOTATION, "")
-    requested: list[str] = params["placement"] or [context for context in existing.split(",") if context]
+    requested: list[str] = spec.placement or [context for context in existing.split(",") if context]
     if not requested and not data_planes:
         raise ModuleError(
-            f"cannot create Cluster {params['namespace']}/{params['name']}: it has no placement, and KubeBlocks "
+            f"cannot create Cluster {spec.key}: it has no placement, and KubeBlocks "
             "would choose a random one. Set placement or contexts."
         )
     return requested or data_planes
 
 
-def _require_safe_exposure(params: Mapping[str, Any]) -> None:
+def _require_safe_exposure(spec: EtcdSpec) -> None:
     """Raise ModuleError if the members would get load balancers with settings that are not safe."""
-    if params["peer_exposure"] != LOAD_BALANCER:
+    if spec.peer_exposure != LOAD_BALANCER:
         return
-    settings = (params["peer_clouds"], params["peer_scope"], params["peer_annotations"] or {})
-    owner = f"Cluster {params['namespace']}/{params['name']}"
-    findings = check_load_balancers(owner, *settings, params["accept"], has_tls=params["tls"])
+    settings = (spec.peer_clouds, spec.peer_scope, spec.peer_annotations or {})
+    owner = f"Cluster {spec.key}"
+    findings = check_load_balancers(owner, *settings, spec.accept, has_tls=spec.tls)
     if findings:
         raise ModuleError("\n".join(str(finding) for finding in findings))
 

@@ -16,6 +16,8 @@ from .._kube.probe_pod import CONNECT_SCRIPT, make_connect_environment, parse_co
 from .._kubeblocks.rules.agreement import choose_version, list_versions
 from .._module import Module
 from .._run_lock import hold_lock
+from .._spec.etcd import EtcdSpec
+from .._spec.shared import DatabaseSpec
 from .rules.configuration import get_config_map_name
 from .rules.settings import (
     EACH_WRITE,
@@ -217,7 +219,7 @@ class ConfiguredEtcd(RunningEtcd):
         return self.find_problems() if is_new else ["it has not restarted yet"]
 
 
-def apply_settings(module: Module) -> dict[str, Any]:
+def apply_settings(module: Module[EtcdSpec]) -> dict[str, Any]:
     """Give the etcd of the module's options the requested settings, and timeouts that fit its round trips.
 
     Returns ``changed``, ``settings``, ``round_trip`` in milliseconds, and the ``restarted`` Pods. Nothing is changed if
@@ -237,18 +239,16 @@ def apply_settings(module: Module) -> dict[str, Any]:
     return {"changed": False, "settings": {}, "round_trip": 0.0, "restarted": []}
 
 
-def change_settings_of(module: Module, etcd: ConfiguredEtcd, source: str) -> dict[str, Any]:
+def change_settings_of(module: Module[EtcdSpec], etcd: ConfiguredEtcd, source: str) -> dict[str, Any]:
     """Choose and check new settings for an etcd, write them, and restart the members that need them.
 
     ``source`` is the present etcd.conf in the control plane. Returns ``changed``, ``settings``, the ``restarted`` Pods,
     ``round_trip`` in milliseconds, and ``diff``. Raises ModuleError before any change if the settings are invalid, or
     if a new quota does not fit the data or the volumes.
     """
-    params, current = module.params, read_settings(source)
+    spec, current = module.spec, read_settings(source)
     used, round_trip = etcd.read_members()
-    requested = RequestedSettings(
-        params["heartbeat_interval"], params["election_timeout"], params["quota"], params["retention"]
-    )
+    requested = RequestedSettings(spec.heartbeat_interval, spec.election_timeout, spec.quota, spec.retention)
     settings = choose_settings(current, requested, round_trip)
     problems = find_invalid_settings(requested, settings)
     if not problems and settings[QUOTA] != current[QUOTA]:
@@ -275,15 +275,15 @@ def _apply(
     ``used`` has the settings with which each member was started. ``copies_only`` leaves the ConfigMap in the control
     plane as it is.
     """
-    params, outdated = module.params, etcd.list_outdated(used, settings)
+    spec, outdated = module.spec, etcd.list_outdated(used, settings)
     is_written = not etcd.find_old_copies(settings, copies_only=copies_only)
     if (outdated or not is_written) and not module.check_mode:
-        with hold_lock(module, etcd.control, params["operator_namespace"], [params["operator_release"]]):
+        with hold_lock(module, etcd.control, spec.operator_namespace, [spec.operator_release]):
             etcd.write(settings, copies_only=copies_only)
-            outdated = etcd.restart(settings, params["wait_timeout"])
+            outdated = etcd.restart(settings, spec.wait_timeout)
     return {"changed": not is_written or bool(outdated), "settings": settings, "restarted": outdated}
 
 
-def _get_name(module: Module) -> str:
+def _get_name(module: Module[DatabaseSpec]) -> str:
     """Return ``namespace/name`` of the etcd in the module's options."""
-    return f"{module.params['namespace']}/{module.params['name']}"
+    return module.spec.key

@@ -20,6 +20,7 @@ from .._kubeblocks.rules.prometheus import Source
 from .._kubeblocks.rules.tls import Copy
 from .._kubeblocks.stubs import find_missing_stub
 from .._module import Module
+from .._spec.operations import RepairSpec, RestoreSpec
 from .leader import EtcdLeaderMove
 from .members import read_member
 from .pod_settings import prepare_takeover
@@ -67,13 +68,13 @@ def finish_return(module: Module, control: Client, clients: Mapping[str, Client]
     return update_role_labels(module, clients, split_databases(list_clusters(control), (ETCD,)).supported)
 
 
-def restore_etcd(module: Module, database: Database, prefixes: Sequence[str]) -> dict[str, Any]:
+def restore_etcd(module: Module[RestoreSpec], database: Database, prefixes: Sequence[str]) -> dict[str, Any]:
     """Restore the backup that the options name, or else continue the etcd from its one best member.
 
     ``prefixes`` are those of the keys that the PostgreSQL databases have in this etcd.
     """
     target = RestoredDatabase.from_module(module, database, prefixes)
-    return restore_backup(target) if module.params["backup"] else continue_alone(target)
+    return restore_backup(target) if module.spec.backup else continue_alone(target)
 
 
 class Etcd(Engine):
@@ -110,7 +111,7 @@ class Etcd(Engine):
         """Return the Secret with the certificates of an etcd's members, or an empty list without TLS."""
         return list_copies(cluster)
 
-    def repair(self, module: Module, database: Database) -> Result:
+    def repair(self, module: Module[RepairSpec], database: Database) -> Result:
         """Replace the broken members of an etcd and free its space, and return the result of ``database_repair``."""
         return repair_database(module, database)
 

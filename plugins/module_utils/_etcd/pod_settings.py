@@ -27,7 +27,7 @@ def require_unmarked(module: Module, observed: Mapping[str, Any] | None, desired
     if observed is None or get_pod_settings(observed) == get_pod_settings(desired):
         return
     database = parse_database(observed, ETCD)
-    marked = read_unavailable_contexts(module.client(), module.params["operator_namespace"])
+    marked = read_unavailable_contexts(module.client(), module.spec.operator_namespace)
     if away := database.unavailable_members(marked):
         raise ModuleError(
             f"{database.key}: cannot change the settings of its Pods: {', '.join(away)} is in "

@@ -35,6 +35,7 @@ from .._kubeblocks.rules.database import Database
 from .._kubeblocks.rules.pod_settings import adapt_pod_settings, copy_pod_settings
 from .._module import Module
 from .._report import make_line
+from .._spec.etcd import EtcdSpec
 from .etcdctl import ETCD_CONTAINER
 from .rules import ports as rules
 from .rules.cluster_object import ETCD
@@ -100,7 +101,9 @@ def _select(clients: Mapping[str, Client], database: Database) -> dict[str, _Por
     return {context: _Ports(client, database) for context, client in clients.items() if database.members_in(context)}
 
 
-def _run_everywhere(module: Module, database: Database, step: Callable[[Module, _Ports], Answer]) -> list[Answer]:
+def _run_everywhere(
+    module: Module[EtcdSpec], database: Database, step: Callable[[Module[EtcdSpec], _Ports], Answer]
+) -> list[Answer]:
     """Run a step at once in all clusters that have members and are not marked, and return its results.
 
     Raises ModuleError if the step fails in any cluster.
@@ -117,10 +120,10 @@ def _run_everywhere(module: Module, database: Database, step: Callable[[Module, 
 
 def _get_deadline(module: Module) -> float:
     """Return the seconds that closing or checking the ports may take in one cluster."""
-    return float(module.params["wait_timeout"]) + 4 * _SECONDS
+    return float(module.spec.wait_timeout) + 4 * _SECONDS
 
 
-def close_ports(module: Module, database: Database) -> dict[str, Any]:
+def close_ports(module: Module[EtcdSpec], database: Database) -> dict[str, Any]:
     """Write the NetworkPolicy that leaves only the client port and the peer port of an etcd's members open.
 
     It is written to each cluster with members that is not marked, unless other policies already say who may reach the
@@ -149,20 +152,20 @@ def _close(module: Module, ports: _Ports) -> Change | None:
     return Change(observed, desired)
 
 
-def require_closed_ports(module: Module) -> dict[str, Any]:
+def require_closed_ports(module: Module[EtcdSpec]) -> dict[str, Any]:
     """Raise ModuleError if other Pods may reach KubeBlocks' agent in the members, unless that risk is accepted.
 
     The members must be running. In each cluster without a good or accepted result, a temporary Pod tries the agent's
     ports, and the result is saved in a ConfigMap. Returns ``changed``, which says whether a saved result has changed.
     Check mode creates no Pod, and only warns.
     """
-    cluster = module.client().get(cluster_path(module.params["namespace"], module.params["name"]))
+    cluster = module.client().get(cluster_path(module.spec.namespace, module.spec.name))
     if cluster is None:  # check mode has not created it
         return {"changed": False}
     database = parse_database(cluster, ETCD)
     answers = _run_everywhere(module, database, _check)
     findings = join_findings([finding for found, _is_new in answers for finding in found])
-    lines = [str(finding) for finding in select_blocking(findings, module.params["accept"])]
+    lines = [str(finding) for finding in select_blocking(findings, module.spec.accept)]
     if lines and not module.check_mode:
         start = f"{database.key} runs, but may be open to other Pods. Change that, or add the id to kubeblocks_accept:"
         raise ModuleError("\n  ".join([start, *lines]))
@@ -171,7 +174,7 @@ def require_closed_ports(module: Module) -> dict[str, Any]:
     return {"changed": any(is_new for _found, is_new in answers)}
 
 
-def _check(module: Module, ports: _Ports) -> tuple[list[Finding], bool]:
+def _check(module: Module[EtcdSpec], ports: _Ports) -> tuple[list[Finding], bool]:
     """Check the ports in one cluster, and return the findings and whether a new result was saved.
 
     There is no new test if the saved result is CLOSED, or is OPEN and that risk is accepted.
@@ -189,18 +192,18 @@ def _check(module: Module, ports: _Ports) -> tuple[list[Finding], bool]:
 def _is_settled(module: Module, result: str) -> bool:
     """Check whether a result needs no new test: the agent is closed, or is open and that risk is accepted."""
     is_known = result in (rules.OPEN, rules.CLOSED)
-    return is_known and not select_blocking(rules.check_result("", result), module.params["accept"])
+    return is_known and not select_blocking(rules.check_result("", result), module.spec.accept)
 
 
-def _probe(module: Module, ports: _Ports) -> str:
+def _probe(module: Module[EtcdSpec], ports: _Ports) -> str:
     """Try to reach the members' agents from a temporary Pod, and return OPEN, CLOSED or UNKNOWN.
 
     The Pod runs in the namespace of the members, from which policies usually allow most.
     """
-    params, client, seconds = module.params, ports.client, _get_deadline(module)
+    spec, client, seconds = module.spec, ports.client, _get_deadline(module)
     of_member = copy_pod_settings(next((pod["spec"] for pod in ports.list_pods()), {}))
-    settings = adapt_pod_settings(of_member, params, in_control_plane=False)
-    probe = ProbePod(ports.database.namespace, params["probe_image"], ["sleep", f"{seconds:.0f}"], {}, settings)
+    settings = adapt_pod_settings(of_member, spec, in_control_plane=False)
+    probe = ProbePod(ports.database.namespace, spec.probe_image, ["sleep", f"{seconds:.0f}"], {}, settings)
     results = []
 
     def find_missing(pod: str) -> list[str]:
@@ -209,7 +212,7 @@ def _probe(module: Module, ports: _Ports) -> str:
         return [] if is_final else [f"in {client.context}, the agent is not seen to be closed"]
 
     try:
-        with running_pod(client, probe, seconds, params["wait_timeout"]) as name:
+        with running_pod(client, probe, seconds, spec.wait_timeout) as name:
             wait_until(partial(find_missing, name), _EFFECT_SECONDS, module.display, subject=ports.database.key)
     except (ProbeError, ApiError) as problem:
         module.warn(f"{client.context}: cannot check ports with {probe.image}: {make_line(str(problem))}")

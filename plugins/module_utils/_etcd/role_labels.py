@@ -49,7 +49,7 @@ def update_role_labels(module: Module, clients: Mapping[str, Client], databases:
     """
     if not databases:
         return False
-    record = read_record(module.client(), module.params["operator_namespace"]) or {}
+    record = read_record(module.client(), module.spec.operator_namespace) or {}
 
     def update(context: str) -> bool:
         client, uid = clients[context], record[context]["uid"]

@@ -21,6 +21,7 @@ from .._kubeblocks.rules.cluster_object import parse_database
 from .._kubeblocks.rules.database import Database
 from .._kubeblocks.rules.members import MemberSample, select_members
 from .._module import Module
+from .._spec.shared import DatabaseSpec
 from .etcdctl import ETCD_CONTAINER, MemberPod
 from .members import read_member
 from .rules.members import find_member_problems
@@ -113,25 +114,25 @@ class RunningEtcd:
 Etcd = TypeVar("Etcd", bound=RunningEtcd)
 
 
-def find_etcd(module: Module, kind: type[Etcd]) -> tuple[Etcd | None, str]:
+def find_etcd(module: Module[DatabaseSpec], kind: type[Etcd]) -> tuple[Etcd | None, str]:
     """Find the etcd that the module's options name, if its members may be restarted now.
 
     Returns an instance of ``kind`` and "". Returns None and the reason if the etcd does not exist yet, or has members
     in a cluster that is marked or not in the inventory. The health of the members is not checked. Raises ApiError.
     """
-    params, client = module.params, module.client()
-    cluster = client.get(cluster_path(params["namespace"], params["name"]))
+    spec, client = module.spec, module.client()
+    cluster = client.get(cluster_path(spec.namespace, spec.name))
     database = parse_database(cluster, "etcd") if cluster else None
     if database is None or not database.placement:
         return None, "it does not exist yet"
     marked = [
         context
-        for context in read_unavailable_contexts(client, params["operator_namespace"])
+        for context in read_unavailable_contexts(client, spec.operator_namespace)
         if context in database.placement
     ]
     if marked:
         return None, f"it has members in {', '.join(marked)}, which is marked as unavailable"
-    clients = Contexts(params).clients()
+    clients = Contexts(spec).clients()
     missing = [context for context in database.placement if context not in clients]
     if missing:
         return None, f"it has members in {', '.join(missing)}, which the inventory does not have"

@@ -19,6 +19,7 @@ from .._kube.probe_pod import TIMEOUT_FUNCTION
 from .._kubeblocks.credentials import read_credentials
 from .._kubeblocks.rules.database import Database
 from .._module import Module
+from .._spec.operations import BackupSpec
 from .etcdctl import MemberPod
 from .member_pods import find_member_pods, read_statuses
 from .rules import backup_source as source_rules
@@ -192,7 +193,7 @@ class BackupSource:
 
 
 def choose_backup_source(
-    module: Module, database: Database, marked: Collection[str], uids: Mapping[str, str]
+    module: Module[BackupSpec], database: Database, marked: Collection[str], uids: Mapping[str, str]
 ) -> BackupSource:
     """Choose a member that has the latest writes as the source of a backup, and check that it has room.
 
@@ -201,14 +202,14 @@ def choose_backup_source(
     The files of killed backups are deleted from the chosen Pod, except in check mode. Raises ApiError, and ModuleError
     if no member can be used, or the chosen one has no room for a snapshot.
     """
-    params, contexts = module.params, Contexts(module.params)
-    credentials = read_credentials(params["credentials_secret"])
+    spec, contexts = module.spec, Contexts(module.spec)
+    credentials = read_credentials(spec.credentials_secret)
     pods = find_member_pods(contexts.clients(), database, marked, credentials)
     statuses, errors = read_statuses(pods.reachable)
     problem = source_rules.find_source_problem(statuses, {**pods.problems, **errors})
     if problem:
         raise ModuleError(
-            f"{params['namespace']}/{params['name']}: cannot save a snapshot: {problem}. Repair the members first. If "
+            f"{spec.key}: cannot save a snapshot: {problem}. Repair the members first. If "
             "most of them are lost, use the playbook restore."
         )
     name = source_rules.choose_source(statuses)
@@ -217,7 +218,7 @@ def choose_backup_source(
         require_cluster_uid(client, uids[client.context], "save a snapshot")
     if not module.check_mode:
         delete_old_files(pod)
-    space_problem = source_rules.find_space_problem(read_sizes(pod), 2 if params["restore_test"] else 1)
+    space_problem = source_rules.find_space_problem(read_sizes(pod), 2 if spec.restore_test else 1)
     if space_problem:
         raise ModuleError(
             f"{client.context}: cannot save a snapshot in Pod {pod.namespace}/{pod.name}: {space_problem}. Defragment "
@@ -227,7 +228,5 @@ def choose_backup_source(
     return BackupSource(
         client,
         {"member": pod.name, "member_id": status.member_id, "cluster_id": status.cluster_id, "version": status.version},
-        lambda path: save_snapshot(
-            pod, path, params["timeout"], restore=params["restore_test"], display=module.display
-        ),
+        lambda path: save_snapshot(pod, path, spec.timeout, restore=spec.restore_test, display=module.display),
     )

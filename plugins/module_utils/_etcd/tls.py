@@ -23,6 +23,7 @@ from .._kubeblocks.services import find_missing_addresses, list_peer_services
 from .._kubeblocks.tls import Renewal
 from .._module import Module
 from .._run_lock import make_lock
+from .._spec.shared import DatabaseSpec
 from .etcdctl import ETCD_CONTAINER
 from .rules.cluster_object import ETCD, has_tls
 from .rules.configuration import TLS_FOLDER
@@ -60,7 +61,9 @@ def list_names(database: Database) -> list[str]:
     return [*list_service_names(database.namespace, services), of_pods]
 
 
-def create_certificates(module: Module, list_all: ListCopies, cluster: Mapping[str, Any]) -> dict[str, Any]:
+def create_certificates(
+    module: Module[DatabaseSpec], list_all: ListCopies, cluster: Mapping[str, Any]
+) -> dict[str, Any]:
     """Create the certificates for an etcd whose Cluster is not written yet, and a CA if it has none.
 
     They are saved in Secrets in the control plane and in the data planes that are not marked. Returns ``changed``,
@@ -69,14 +72,14 @@ def create_certificates(module: Module, list_all: ListCopies, cluster: Mapping[s
     return _make_renewal(module, list_all, cluster, bool).create()
 
 
-def update_certificates(module: Module, list_all: ListCopies) -> dict[str, Any]:
+def update_certificates(module: Module[DatabaseSpec], list_all: ListCopies) -> dict[str, Any]:
     """Renew the certificates of the etcd in the module's options, if it has TLS and they need that.
 
     It first waits for the addresses of the members' load balancers, and restarts the members if they must trust other
     CAs. Changes are made under the Lease. Returns ``changed`` and, for an etcd with TLS, ``objects`` and any ``diff``.
     Raises ModuleError.
     """
-    cluster = module.client().get(cluster_path(module.params["namespace"], module.params["name"]))
+    cluster = module.client().get(cluster_path(module.spec.namespace, module.spec.name))
     if cluster is None or not has_tls(cluster):
         return {"changed": False}
     database = parse_database(cluster, ETCD)
@@ -87,11 +90,11 @@ def update_certificates(module: Module, list_all: ListCopies) -> dict[str, Any]:
 
 
 def _make_renewal(
-    module: Module, list_all: ListCopies, cluster: Mapping[str, Any], lock: Callable[[], object]
+    module: Module[DatabaseSpec], list_all: ListCopies, cluster: Mapping[str, Any], lock: Callable[[], object]
 ) -> Renewal:
     """Return the Renewal of an etcd's certificates, which also updates the Secrets of databases that use it."""
     database, clients, copies = parse_database(cluster, ETCD), connect_unmarked(module), list_copies(cluster)
-    of_all = list_all(module.client(), module.params["operator_namespace"])
+    of_all = list_all(module.client(), module.spec.operator_namespace)
     copies += [each for each in of_all if each.source == database.key != each.database.key]
     with_members = {context: client for context, client in clients.items() if database.members_in(context)}
     restart = partial(restart_members, RunningEtcd(module, module.client(), with_members, database))
@@ -113,7 +116,7 @@ def _await_peer_addresses(module: Module, database: Database) -> None:
             lines += find_missing_addresses(client, services) if is_whole else [f"{client.context}: no peer Service"]
         return lines
 
-    wait_until(find_missing, module.params["wait_timeout"], module.display, subject=database.key)
+    wait_until(find_missing, module.spec.wait_timeout, module.display, subject=database.key)
 
 
 def restart_members(etcd: RunningEtcd, _files: Files, is_down: bool) -> None:
@@ -123,7 +126,7 @@ def restart_members(etcd: RunningEtcd, _files: Files, is_down: bool) -> None:
     working member, and at the end, unless ``is_down`` says that the etcd cannot work until its members have restarted.
     Raises ApiError and ModuleError.
     """
-    timeout = etcd.module.params["wait_timeout"]
+    timeout = etcd.module.spec.wait_timeout
     working = etcd.list_working_members()
     pods = etcd.sort_for_restart([pod for pod in etcd.database.pods if etcd.database.get_context(pod) in etcd.clients])
     for pod in sorted(pods, key=lambda each: each in working):

@@ -25,6 +25,8 @@ from .._kubeblocks.rules.roll import RollMember, RollView
 from .._kubeblocks.volumes import get_owner_path
 from .._module import Module
 from .._run_lock import hold_lock
+from .._spec.etcd import EtcdSpec
+from .._spec.shared import DatabaseSpec
 from .configured import ConfiguredEtcd
 from .leader import EtcdLeaderMove
 from .members import read_member_list
@@ -122,7 +124,7 @@ class EtcdUpdate(ConfiguredEtcd):
         if self.would_stop_writes():
             self.module.display(f"{self.database.key}: no writes are possible while a member restarts")
         workload = self.control.get(get_owner_path(self.database, "InstanceSet"), missing_ok=False)
-        module = replace(self.module, params={**self.module.params, "wait_timeout": timeout})
+        module = self.module.with_spec(replace(self.module.spec, wait_timeout=int(timeout)))
         roll = _ImageRoll(module, self, _get_images(workload["spec"]["template"]["spec"]))
         roll.run()
         return roll.replaced
@@ -252,20 +254,20 @@ def _get_images(pod_spec: Mapping[str, Any]) -> dict[str, str]:
     return {container["name"]: container["image"] for container in pod_spec["containers"]}
 
 
-def update_version(module: Module) -> dict[str, Any]:
+def update_version(module: Module[EtcdSpec]) -> dict[str, Any]:
     """Update the etcd of the module's options to the requested version, or continue an interrupted update.
 
     The members get new Pods one at a time, under the Lease. Returns ``changed``, ``version`` ("" if the etcd does not
     exist yet), the ``updated`` Pods and, after a change, ``diff``. Raises ApiError, and ModuleError if the update is
     not possible or a member does not work again.
     """
-    params, client = module.params, module.client()
-    cluster = client.get(cluster_path(params["namespace"], params["name"]))
+    spec, client = module.spec, module.client()
+    cluster = client.get(cluster_path(spec.namespace, spec.name))
     if cluster is None or not any(each["name"] == "etcd" for each in cluster["spec"].get("componentSpecs") or []):
         return {"changed": False, "version": "", "updated": []}
     component = get_component(cluster)[1]
     current = component.get("serviceVersion", "")
-    version, is_continued = params["version"] or current, is_unfinished(cluster)
+    version, is_continued = spec.version or current, is_unfinished(cluster)
     if version == current and not is_continued:
         return {"changed": False, "version": version, "updated": []}
     etcd = _require_etcd(module, component, version)
@@ -284,11 +286,11 @@ def update_version(module: Module) -> dict[str, Any]:
             "status, and repair the etcd first."
         )
     if not module.check_mode:
-        with hold_lock(module, client, params["operator_namespace"], [params["operator_release"]]):
+        with hold_lock(module, client, spec.operator_namespace, [spec.operator_release]):
             module.display(f"{etcd.database.key}: update from {', '.join(sorted({*versions}))} to {version}")
             if needs_saved_lists(versions, version) and not (is_continued and needs_saved_lists(versions, current)):
-                etcd.save_member_lists(params["wait_timeout"])
-            updated = _update(etcd, version, params["wait_timeout"])
+                etcd.save_member_lists(spec.wait_timeout)
+            updated = _update(etcd, version, spec.wait_timeout)
     return {
         "changed": True,
         "version": version,
@@ -297,13 +299,13 @@ def update_version(module: Module) -> dict[str, Any]:
     }
 
 
-def _require_etcd(module: Module, component: Mapping[str, Any], version: str) -> EtcdUpdate:
+def _require_etcd(module: Module[DatabaseSpec], component: Mapping[str, Any], version: str) -> EtcdUpdate:
     """Return the etcd to update, or raise ModuleError if it is stopped or one of its clusters cannot be used."""
     etcd, obstacle = find_etcd(module, EtcdUpdate)
     if component.get("stop"):
         etcd, obstacle = None, "it is stopped"
     if etcd is None:
-        name = f"{module.params['namespace']}/{module.params['name']}"
+        name = module.spec.key
         raise ModuleError(f"{name}: cannot update etcd to {version}: {obstacle}. Run again when all its members work.")
     return etcd
 

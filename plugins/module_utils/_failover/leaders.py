@@ -22,8 +22,8 @@ def move_leaders(plan: FailoverPlan) -> list[str]:
     A failure is a warning and does not prevent the mark. The database then elects a new leader itself when the cluster
     stops, which takes an etcd about two seconds. Whether it can do so was checked before.
     """
-    params = plan.module.params
-    if params["purpose"] != MAINTENANCE or params["simulate"] or not plan.to_mark:
+    spec = plan.module.spec
+    if spec.purpose != MAINTENANCE or spec.simulate or not plan.to_mark:
         return []
     databases = {
         database.key: database

@@ -23,6 +23,7 @@ from .._kubeblocks.marks import Marks, write_marks
 from .._kubeblocks.rules.marks import STATE_MARKED
 from .._kubeblocks.rules.quorum import SAFE
 from .._module import Module
+from .._spec.failover import FailoverSpec
 from . import admission_policy
 from .leaders import move_leaders
 from .mark_record import make_marks
@@ -55,7 +56,7 @@ _NO_POLICY = (
 )
 
 
-def mark_contexts(module: Module) -> dict[str, Any]:
+def mark_contexts(module: Module[FailoverSpec]) -> dict[str, Any]:
     """Mark the requested contexts as unavailable, or all dead contexts if none is named.
 
     After the health check and the refusals, this writes the record of marks, the admission policy and the stand-in
@@ -73,13 +74,13 @@ def mark_contexts(module: Module) -> dict[str, Any]:
         refusals = _check(plan, method_problem)
         result = _report(plan, refusals, method)
         _require_accepted(plan, refusals, result)
-        is_renewed = not module.params["simulate"] and store_new_tokens(plan, create_new_tokens(plan))
+        is_renewed = not module.spec.simulate and store_new_tokens(plan, create_new_tokens(plan))
         result["leaders"] = move_leaders(plan)
         update = _plan_update(plan)
         result |= _describe_update(plan, update, result)
         result["changed"] |= is_reconnected or is_renewed
         _warn_of_unverified(plan, result["unverified"])
-        if plan.marked_after and not (module.check_mode or module.params["simulate"]):
+        if plan.marked_after and not (module.check_mode or module.spec.simulate):
             marks = make_marks(plan, method, update.stand_ins.listed, refusals)
             if update.is_needed:
                 _apply(plan, method, update, marks)
@@ -94,7 +95,7 @@ def _require_verdicts(plan: FailoverPlan) -> None:
     """
     problems, verdicts = plan.health.samples[-1]["problems"], plan.health.verdicts
     is_blind = all(verdict.verdict == UNKNOWN and context in problems for context, verdict in verdicts.items())
-    if verdicts and is_blind and not plan.module.params["names"]:
+    if verdicts and is_blind and not plan.module.spec.names:
         lines = "\n".join(f"  {context}: {problems[context]}" for context in verdicts)
         raise ModuleError(
             "cannot check whether clusters are dead, because no command can be run in any member from this host. "
@@ -112,7 +113,7 @@ def list_undecided(plan: FailoverPlan) -> list[str]:
         f"{context}: {verdict.verdict}: {verdict.message}"
         for context, verdict in plan.health.verdicts.items()
         if verdict.verdict in (UNKNOWN, OBSERVER_ISOLATED)
-        and not (plan.module.params["names"] or context in plan.marked_after)
+        and not (plan.module.spec.names or context in plan.marked_after)
     ]
 
 
@@ -147,7 +148,7 @@ def _choose_method(plan: FailoverPlan) -> tuple[UpdateMethod, str]:
         record = plan.state.marks.get(plan.marked_after[0], {}) if plan.marked_after else {}
         return UpdateMethod(str(record.get("engine", HELM)), str(record.get("behind", "")), {}, {}), ""
     try:
-        return plan.release.choose_method(plan.module.params["method"], plan.marked_after), ""
+        return plan.release.choose_method(plan.module.spec.method, plan.marked_after), ""
     except ModuleError as problem:
         return UpdateMethod(HELM, str(problem), {}, {}), str(problem)
 
@@ -156,20 +157,20 @@ def _check(plan: FailoverPlan, method_problem: str) -> list[Finding]:
     """Collect the facts for a planned failover and return its refusals, including the accepted risks."""
     if not plan.marked_after:
         return []
-    may_be_control_plane = Contexts(plan.module.params).may_be_control_plane
+    may_be_control_plane = Contexts(plan.module.spec).may_be_control_plane
     facts = make_facts(plan.state, plan.health, plan.marked_after, method_problem, may_be_control_plane)
     restored = list_restored_by_mark(plan.health, plan.clients, plan.marked_after)
     plan.module.display(*(f"{key} only lacks Pods, which the operator creates after the mark" for key in restored))
     facts = replace(facts, restored_by_mark=restored)
     # Check mode creates no Pod in the control plane, and lists that as unverified.
-    if plan.module.check_mode and plan.module.params["in_cluster"] == "always":
+    if plan.module.check_mode and plan.module.spec.in_cluster == "always":
         facts = replace(facts, has_control_plane_view=True)
-    return check_mark(plan.marked_after, facts, plan.module.params["purpose"])
+    return check_mark(plan.marked_after, facts, plan.module.spec.purpose)
 
 
 def _require_accepted(plan: FailoverPlan, refusals: Sequence[Finding], result: Mapping[str, Any]) -> None:
     """Raise ModuleError with the module's result if there is a refusal that the user has not accepted."""
-    refused = select_blocking(refusals, plan.module.params["accept"])
+    refused = select_blocking(refusals, plan.module.spec.accept)
     if refused:
         names = ", ".join(plan.to_mark or plan.marked_after)
         raise ModuleError(
@@ -197,7 +198,7 @@ def _describe_update(plan: FailoverPlan, update: _Update, result: Mapping[str, A
     """Return the keys ``changed``, ``stand_ins``, ``unverified`` and ``diff`` of the module's result."""
     unsupported = [] if update.is_policy_supported else [_NO_POLICY]
     return {
-        "changed": update.is_needed and not plan.module.params["simulate"],
+        "changed": update.is_needed and not plan.module.spec.simulate,
         "stand_ins": list(update.stand_ins.listed),
         "unverified": [*result["unverified"], *update.stand_ins.missing, *unsupported],
         "diff": {"before": {"marked": plan.state.marked}, "after": {"marked": list(plan.marked_after)}},
@@ -228,7 +229,7 @@ def _require_unreachable(plan: FailoverPlan) -> None:
     A context may have returned since then, because Helm's dry run and the stand-in Services can take minutes. Nothing
     is checked for maintenance.
     """
-    if plan.module.params["purpose"] == MAINTENANCE:
+    if plan.module.spec.purpose == MAINTENANCE:
         return
     unreachable = [name for name in plan.to_mark if name in plan.health.unreachable_from_host]
     responding = set[str]()
@@ -273,7 +274,7 @@ def _report(plan: FailoverPlan, refusals: Sequence[Finding], method: UpdateMetho
         "verdicts": {context: asdict(verdict) for context, verdict in health.verdicts.items()},
         "quorums": quorums,
         "refusals": [refusal.as_dict() for refusal in refusals],
-        "refused": bool(select_blocking(refusals, plan.module.params["accept"])),
+        "refused": bool(select_blocking(refusals, plan.module.spec.accept)),
         "method": method.name,
         "why_not_helm": method.reason,
         "blockers": _list_blockers(plan, refusals, quorums, method),

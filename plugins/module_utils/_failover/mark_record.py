@@ -58,9 +58,9 @@ def _make_entry(plan: FailoverPlan, context: str) -> dict[str, Any]:
     return {
         "by": get_author(),
         "since": get_timestamp(),
-        "run": plan.module.params["run_id"] or str(get_run_id()),
-        "purpose": plan.module.params["purpose"],
-        "why": plan.module.params["reason"],
+        "run": plan.module.spec.run_id or str(get_run_id()),
+        "purpose": plan.module.spec.purpose,
+        "why": plan.module.spec.reason,
         "verdict": verdict.verdict if verdict else "",
         "witnesses": list(verdict.observations) if verdict else [],
         "evidence": hash_samples([sample["views"] for sample in health.samples]),

@@ -19,6 +19,7 @@ from .._kubeblocks.operator import get_disabled_contexts, get_operator_contexts,
 from .._kubeblocks.rules.context_record import ContextIdentity
 from .._kubeblocks.rules.database import Database
 from .._kubeblocks.rules.marks import is_replaced
+from .._spec.shared import SharedSpec
 from .rules.mark import AffectedDatabase, MarkFacts
 
 _OPERATIONS = "/apis/operations.kubeblocks.io/v1alpha1/opsrequests"
@@ -89,19 +90,19 @@ class OperatorState:
 
 
 def read_operator_state(
-    client: Client, params: Mapping[str, Any], clients: Mapping[str, Client], unreachable: Collection[str]
+    client: Client, spec: SharedSpec, clients: Mapping[str, Client], unreachable: Collection[str]
 ) -> OperatorState:
     """Read the state of the operator from the control plane, and the UID of each cluster that responds.
 
     The contexts in ``unreachable`` are not queried. Raises ApiError if the control plane does not respond.
     """
-    namespace, reachable = params["operator_namespace"], [context for context in clients if context not in unreachable]
+    namespace, reachable = spec.operator_namespace, [context for context in clients if context not in unreachable]
     uids = _read_uids(clients, reachable)
-    secret = client.get(f"/api/v1/namespaces/{namespace}/secrets/{params['secret']}")
+    secret = client.get(f"/api/v1/namespaces/{namespace}/secrets/{spec.secret}")
     servers = {context: get_server_identity(other) for context, other in clients.items()}
     return OperatorState(
         client.context,
-        list_operator_deployments(client, namespace, params["operator_release"]),
+        list_operator_deployments(client, namespace, spec.operator_release),
         read_record(client, namespace) or {},
         read_marks(client, namespace),
         decode_secret(secret),

@@ -6,7 +6,7 @@ from __future__ import annotations
 import time
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import ExitStack, contextmanager
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Any
 
 from .._contexts import Contexts
@@ -22,6 +22,7 @@ from .._kubeblocks.rules.marks import STATE_UNMARKING
 from .._module import Module
 from .._run import get_author, get_timestamp, make_risk
 from .._run_lock import hold_lock
+from .._spec.failover import FailoverSpec
 from .operator_state import OperatorState, read_operator_state
 from .operator_update import OperatorRelease
 from .rollout import RolloutStatus, watch_rollout
@@ -37,7 +38,7 @@ _MAX_HEALTH_AGE = 60.0  # seconds after which a health report is too old for a d
 class FailoverPlan:
     """Hold what one run of ``failover`` or ``failback`` knows, and which contexts it will mark or unmark."""
 
-    module: Module
+    module: Module[FailoverSpec]
     control_plane: Client
     clients: Mapping[str, Client]
     release: OperatorRelease
@@ -74,7 +75,7 @@ def make_control_plane_client(module: Module) -> Client:
     return module.client(at_least=_REQUEST_TIMEOUT)
 
 
-def collect_health(module: Module) -> HealthReport:
+def collect_health(module: Module[FailoverSpec]) -> HealthReport:
     """Observe all contexts and return the health report on which a failover or a failback decides.
 
     If the named contexts are already marked, or are assumed to be dead in a simulation, one sample is enough, and the
@@ -82,57 +83,57 @@ def collect_health(module: Module) -> HealthReport:
     and ApiError if the control plane does not respond.
     """
     require_valid_options(module)
-    params, client = module.params, make_control_plane_client(module)
-    marked = read_contexts_to_disable(client, params["operator_namespace"])
-    is_repeated = params["state"] == MARKED and params["names"] and set(params["names"]) <= set(marked)
-    if params["simulate"] or is_repeated:
-        module.params.update(window=0.0, samples=1)
+    spec, client = module.spec, make_control_plane_client(module)
+    marked = read_contexts_to_disable(client, spec.operator_namespace)
+    is_repeated = spec.state == MARKED and spec.names and set(spec.names) <= set(marked)
+    if spec.simulate or is_repeated:
+        module.spec = replace(spec, window=0.0, samples=1)
     health = observe_health(module)
-    return health.assume_dead(params["names"]) if params["simulate"] else health
+    return health.assume_dead(spec.names) if spec.simulate else health
 
 
 @contextmanager
-def open_plan(module: Module, health: HealthReport) -> Iterator[FailoverPlan]:
+def open_plan(module: Module[FailoverSpec], health: HealthReport) -> Iterator[FailoverPlan]:
     """Take the Lease in the control plane, and yield a plan of the marks that is made from the current state.
 
     The Lease keeps other runs from changing that state while the block runs. Check mode and simulations do not take it.
     Raises ModuleError if the health report is more than a minute old once the Lease is held, if that report lacks the
     Clusters, or if a context to unmark is no data plane of the inventory.
     """
-    params, client = module.params, make_control_plane_client(module)
+    spec, client = module.spec, make_control_plane_client(module)
     with ExitStack() as stack:
-        if not (module.check_mode or params["simulate"]):
-            stack.enter_context(hold_lock(module, client, params["operator_namespace"], [params["operator_release"]]))
+        if not (module.check_mode or spec.simulate):
+            stack.enter_context(hold_lock(module, client, spec.operator_namespace, [spec.operator_release]))
             _require_recent(client, time.monotonic() - health.completed_at)
         yield _make_plan(module, client, health)
 
 
-def _make_plan(module: Module, client: Client, health: HealthReport) -> FailoverPlan:
+def _make_plan(module: Module[FailoverSpec], client: Client, health: HealthReport) -> FailoverPlan:
     """Read the state of the operator, and determine which contexts this run marks or unmarks."""
-    params = module.params
-    clients = Contexts(params).clients()
+    spec = module.spec
+    clients = Contexts(spec).clients()
     # Contexts that did not respond are not queried again, because each timeout would delay the failover.
-    state = read_operator_state(client, params, clients, [] if params["simulate"] else health.unreachable)
+    state = read_operator_state(client, spec, clients, [] if spec.simulate else health.unreachable)
     if health.databases.clusters is None:
         raise ModuleError(
             f"{client.context}: cannot decide without its databases: it did not return the Clusters of KubeBlocks in "
             "time during the health check. Nothing was written. Run again, with a longer request_timeout if it is slow."
         )
-    requested = params["names"] or _select_contexts(params["state"], state, health)
-    if params["state"] == UNMARKED:
+    requested = spec.names or _select_contexts(spec.state, state, health)
+    if spec.state == UNMARKED:
         _require_data_planes(client, requested, health)
     contexts = list(dict.fromkeys([*state.contexts, *requested]))
-    marked = {*state.marked, *requested} if params["state"] == MARKED else {*state.marked} - {*requested}
+    marked = {*state.marked, *requested} if spec.state == MARKED else {*state.marked} - {*requested}
     return FailoverPlan(
         module,
         client,
         clients,
-        OperatorRelease(client, params["operator_namespace"], params["operator_release"], params["helm_binary"]),
+        OperatorRelease(client, spec.operator_namespace, spec.operator_release, spec.helm_binary),
         state,
         health,
         marked_after=[name for name in contexts if name in marked],
         to_mark=[name for name in contexts if name in marked and name not in state.marked],
-        to_unmark=[name for name in contexts if name in requested] if params["state"] == UNMARKED else [],
+        to_unmark=[name for name in contexts if name in requested] if spec.state == UNMARKED else [],
     )
 
 
@@ -168,8 +169,8 @@ def wait_for_operator(plan: FailoverPlan, marked: Sequence[str]) -> RolloutStatu
 
     A timeout raises no error: the returned status says whether the operator works, and what is missing.
     """
-    params = plan.module.params
-    limits = {"watch": params["watch_timeout"], "sync": params["sync_timeout"]}
+    spec = plan.module.spec
+    limits = {"watch": spec.watch_timeout, "sync": spec.sync_timeout}
     release = (plan.release.namespace, plan.release.release)
     return watch_rollout(plan.module, plan.control_plane, release, marked, limits, since=plan.health.completed_at)
 
@@ -213,36 +214,36 @@ def list_unverified(health: HealthReport, marked: Sequence[str]) -> list[str]:
     ]
 
 
-def require_valid_options(module: Module) -> None:
+def require_valid_options(module: Module[FailoverSpec]) -> None:
     """Raise ModuleError if the options of a failover or a failback are invalid.
 
     That is the case for an observation that is too short, for a simulation that names no contexts to mark, and for an
     accepted refusal of these playbooks that is not in ``RISKS``.
     """
-    params = module.params
-    require_long_observation(params)
-    if params["simulate"] and (params["state"] != MARKED or not params["names"]):
+    spec = module.spec
+    require_long_observation(spec)
+    if spec.simulate and (spec.state != MARKED or not spec.names):
         raise ModuleError("cannot simulate a failure: set names to the contexts that are assumed to be dead.")
-    unknown = find_unknown_risks(params["accept"])
+    unknown = find_unknown_risks(spec.accept)
     if unknown:
         risks = ", ".join((*RISKS, make_risk("ID")))
         raise ModuleError(f"cannot accept {', '.join(unknown)}: it is not a risk. Risks are {risks}.")
 
 
-def report_refusals(module: Module, refusals: Sequence[Finding]) -> str:
+def report_refusals(module: Module[FailoverSpec], refusals: Sequence[Finding]) -> str:
     """Display the command to run after a refusal, and return the refusals and that command as indented text.
 
     No command is suggested in a drill.
     """
     # In a drill, the suggested command would start a real failover, which nobody would undo.
-    advice = [] if module.params["simulate"] else suggest_command(module.params, refusals, is_check=module.check_mode)
+    advice = [] if module.spec.simulate else suggest_command(module.spec, refusals, is_check=module.check_mode)
     module.display(*advice)
     return "\n".join(f"  {line}" for line in [*refusals, *advice])
 
 
 def describe_refusals(module: Module, refusals: Sequence[Finding]) -> list[str]:
     """Return a line for each refusal, which begins with ``accepted`` if the user accepts it, or else ``refused``."""
-    refused = select_blocking(refusals, module.params["accept"])
+    refused = select_blocking(refusals, module.spec.accept)
     return [f"{'refused' if refusal in refused else 'accepted'}: {refusal}" for refusal in refusals]
 
 

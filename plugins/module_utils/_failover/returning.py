@@ -23,21 +23,24 @@ from .._kubeblocks.tls import update_copies
 from .._module import Module
 from .._postgresql.links import read_links
 from .._postgresql.rotation import update_returned
+from .._spec.failover import FailoverSpec
 from .member_states import read_member_states
 from .plan import FailoverPlan, make_control_plane_client
 from .rules.orphans import CLAIM_KIND, Orphan
 from .rules.unmark import ReturningContext
 
 
-def reconnect(module: Module, control: Client, clients: Mapping[str, Client], returning: Collection[str]) -> bool:
+def reconnect(
+    module: Module[FailoverSpec], control: Client, clients: Mapping[str, Client], returning: Collection[str]
+) -> bool:
     """Update the certificates, passwords and links that members in returning clusters need to catch up.
 
     Certificates may have expired while a cluster was marked, and passwords or the addresses of load balancers may have
     changed. Links are also updated in the unmarked clusters. A cluster that does not respond, or is not the recorded
     one, is skipped. Returns whether anything was out of date.
     """
-    namespace = module.params["operator_namespace"]
-    names = {*returning, *list_unmarked(module.params, control)} if returning else set()
+    namespace = module.spec.operator_namespace
+    names = {*returning, *list_unmarked(module.spec, control)} if returning else set()
     verified = _select_recorded(module, control, {name: each for name, each in clients.items() if name in names})
     returned = [each for name, each in verified.items() if name in returning]
     if not returned:
@@ -48,17 +51,17 @@ def reconnect(module: Module, control: Client, clients: Mapping[str, Client], re
     return is_changed
 
 
-def connect_survivors(module: Module) -> bool:
+def connect_survivors(module: Module[FailoverSpec]) -> bool:
     """Update the links between the unmarked clusters before a failover, and return whether any was out of date.
 
     If a load balancer got another address before a cluster died, the other members have no majority until they know
     that address. ``site`` cannot correct it, because it does not run until the dead cluster is marked. A simulation
     changes nothing.
     """
-    control, contexts = make_control_plane_client(module), Contexts(module.params)
-    if module.params["simulate"] or not (links := read_links(control, module.params["operator_namespace"])):
+    control, contexts = make_control_plane_client(module), Contexts(module.spec)
+    if module.spec.simulate or not (links := read_links(control, module.spec.operator_namespace)):
         return False
-    clients = {name: contexts.client(name) for name in list_unmarked(module.params, control)}
+    clients = {name: contexts.client(name) for name in list_unmarked(module.spec, control)}
     return _update_links(module, _select_recorded(module, control, clients), links)
 
 
@@ -81,8 +84,8 @@ def _select_recorded(module: Module, control: Client, clients: Mapping[str, Clie
 
     The other contexts are no error here, because later checks refuse them.
     """
-    record = read_record(control, module.params["operator_namespace"]) or {}
-    uids = query_all(clients, lambda name: read_cluster_uid(clients[name]), 2 * module.params["request_timeout"])[0]
+    record = read_record(control, module.spec.operator_namespace) or {}
+    uids = query_all(clients, lambda name: read_cluster_uid(clients[name]), 2 * module.spec.request_timeout)[0]
     return {name: client for name, client in clients.items() if uids.get(name, "") == record.get(name, {}).get("uid")}
 
 
@@ -95,7 +98,7 @@ def describe_returning(
     operator's credential. ``all_answered`` says whether all other contexts responded when the orphans were listed.
     ``new_token`` is the token that is about to replace the one in the operator's Secret, if any.
     """
-    verdict, params, samples = plan.health.verdicts[context], plan.module.params, plan.health.samples
+    verdict, spec, samples = plan.health.verdicts[context], plan.module.spec, plan.health.samples
     # Only this host and the control plane count, because other clusters are often not allowed to reach this API server.
     managers = (HOST, plan.control_plane.context)
     views = [
@@ -108,7 +111,7 @@ def describe_returning(
     return ReturningContext(
         identity=plan.state.get_identity_when_marked(context),
         verdict=verdict.verdict,
-        is_stable=is_stable(verdict, params["window"], params["samples"]),
+        is_stable=is_stable(verdict, spec.window, spec.samples),
         # Check mode creates no Pod in the control plane. The result lists that as unverified.
         has_control_plane_view=plan.module.check_mode or _is_seen_by_control_plane(plan, context),
         credential_problem=_find_credential_problem(plan, context, new_token),

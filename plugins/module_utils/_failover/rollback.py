@@ -48,7 +48,7 @@ def undo_failed_rollout(plan: FailoverPlan, rollout: RolloutStatus, advice: str)
     marked, lost = ", ".join(plan.marked_after) or "no context", _list_not_responding(plan)
     lines = [
         f"{plan.control_plane.context}: the operator does not work with {marked} marked, after "
-        f"{plan.module.params['watch_timeout']} s: {'; '.join(rollout.missing) or 'no sign of work'}."
+        f"{plan.module.spec.watch_timeout} s: {'; '.join(rollout.missing) or 'no sign of work'}."
     ]
     if lost:
         lines[0] += f" It needs {', '.join(lost)}, which does not respond. The new marks were kept. Run failover."

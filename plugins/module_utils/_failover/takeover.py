@@ -33,6 +33,7 @@ from .._kubeblocks.rules.services import STAND_IN_LABEL
 from .._kubeblocks.tls import recover_files
 from .._module import Module
 from .._postgresql.engine import check_takeover
+from .._spec.etcd import TakeoverSpec
 from .orphans import list_kubeblocks_objects, retry_on_conflict
 from .rules import takeover as rules
 
@@ -55,7 +56,7 @@ def list_objects(clients: Mapping[str, Client]) -> rules.Objects:
 
 
 def create_clusters(
-    module: Module, control: Client, clients: Mapping[str, Client], objects: rules.Objects
+    module: Module[TakeoverSpec], control: Client, clients: Mapping[str, Client], objects: rules.Objects
 ) -> tuple[list[str], dict[str, str]]:
     """Create the missing Cluster of each database that has members, from its copies in the data planes.
 
@@ -70,8 +71,8 @@ def create_clusters(
         if key in existing:
             continue
         own = {context: of_context[key] for context, of_context in copies.items() if key in of_context}
-        is_trusted = key.partition("/")[0] in (module.params["namespace"], *module.params["namespaces"])
-        copy, problem = rules.choose_copy(own, contexts, module.params["accept"], is_trusted=is_trusted)
+        is_trusted = key.partition("/")[0] in (module.spec.namespace, *module.spec.namespaces)
+        copy, problem = rules.choose_copy(own, contexts, module.spec.accept, is_trusted=is_trusted)
         if copy is None:
             problems[key] = problem
             continue
@@ -118,7 +119,7 @@ def _create(
     cluster = copy["cluster"]
     engine = find_engine(database.definition or database.component)
     if engine:
-        cluster = engine.prepare_takeover(control, clients, cluster, module.params["operator_namespace"])
+        cluster = engine.prepare_takeover(control, clients, cluster, module.spec.operator_namespace)
     definition = parse_database(cluster, database.component).definition or database.component
     wait_for_definition(module, control, definition, _OPERATOR_SECONDS)
     if control.get(f"/api/v1/namespaces/{database.namespace}") is None:

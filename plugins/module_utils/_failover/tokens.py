@@ -31,7 +31,7 @@ def create_new_tokens(plan: FailoverPlan) -> dict[str, str]:
     Raises ModuleError if a token that no longer works cannot be replaced, because the operator would not start. That is
     only a warning for a token that still works, and for a returning context, which failback refuses by itself.
     """
-    module, contexts = plan.module, Contexts(plan.module.params)
+    module, contexts = plan.module, Contexts(plan.module.spec)
     lifetimes = get_token_lifetimes(plan.state.secret)
     available = [context for context in _list_available(plan) if context in lifetimes]
     invalid = {context for context in available if lifetimes[context]["left"] <= 0} | _find_refused(plan, available)
@@ -50,7 +50,7 @@ def create_new_tokens(plan: FailoverPlan) -> dict[str, str]:
         for context, problem in problems.items()
     }
     if fatal := [line for context, line in lines.items() if context in invalid and context not in plan.to_unmark]:
-        namespace, account = module.params["operator_namespace"], module.params["service_account"]
+        namespace, account = module.spec.operator_namespace, module.spec.service_account
         raise ModuleError(
             f"{' '.join(fatal)} The old token is no longer valid, so the operator would not start again, and no mark "
             f"was changed. Create ServiceAccount {namespace}/{account} there if it is missing, or get the right to "
@@ -64,7 +64,7 @@ def create_new_tokens(plan: FailoverPlan) -> dict[str, str]:
 def _list_available(plan: FailoverPlan) -> list[str]:
     """Return the data planes that will not be marked after this run, respond, and are the recorded clusters."""
     state = plan.state
-    responding = [name for name in Contexts(plan.module.params).data if name in state.uids]
+    responding = [name for name in Contexts(plan.module.spec).data if name in state.uids]
     recorded = [name for name in responding if state.uids[name] == state.record.get(name, {}).get("uid")]
     return [name for name in recorded if name not in plan.marked_after]
 
@@ -74,12 +74,12 @@ def _find_refused(plan: FailoverPlan, names: list[str]) -> set[str]:
 
     A context is not asked if the operator uses another address, because a proxy may refuse all tokens but its own.
     """
-    contexts = Contexts(plan.module.params)
+    contexts = Contexts(plan.module.spec)
 
     def ask(context: str) -> bool:
         return is_refused(plan.clients[context], plan.state.secret[token_key(context)])
 
-    answers, _problems = query_all([name for name in names if not contexts[name].get("server")], ask, _TEST_SECONDS)
+    answers, _problems = query_all([name for name in names if not contexts[name].server], ask, _TEST_SECONDS)
     return {context for context, answer in answers.items() if answer}
 
 
@@ -92,5 +92,5 @@ def store_new_tokens(plan: FailoverPlan, tokens: Mapping[str, str]) -> bool:
     verb = "would renew" if module.check_mode else "renew"
     module.display(*(f"{context}: {verb} the operator's token, which is overdue or revoked" for context in tokens))
     if tokens and not module.check_mode:
-        write_tokens(plan.control_plane, module.params["operator_namespace"], module.params["secret"], tokens)
+        write_tokens(plan.control_plane, module.spec.operator_namespace, module.spec.secret, tokens)
     return bool(tokens)

@@ -28,6 +28,7 @@ from .._kubeblocks.marks import read_unavailable_contexts, write_marks
 from .._kubeblocks.rules.marks import STATE_UNMARKING
 from .._module import Module
 from .._postgresql.home import move_all_home
+from .._spec.failover import FailoverSpec
 from .admission_policy import update_policy
 from .member_states import describe_changes_while_marked, remove_ended_pods
 from .operator_state import select_reachable
@@ -70,7 +71,7 @@ class _AbsentVoter(NamedTuple):
     is_unknown: bool  # its cluster has not answered
 
 
-def unmark_contexts(module: Module) -> dict[str, Any]:
+def unmark_contexts(module: Module[FailoverSpec]) -> dict[str, Any]:
     """Remove the marks of the requested contexts, or of all marked contexts if none is named.
 
     Before any check, this stops former members and prepares the returning members, so even a refused run may write to
@@ -81,11 +82,11 @@ def unmark_contexts(module: Module) -> dict[str, Any]:
     afterwards.
     """
     require_valid_options(module)
-    control_plane, names = make_control_plane_client(module), module.params["names"]
+    control_plane, names = make_control_plane_client(module), module.spec.names
     # Former members are stopped before anything else, because they may give old data to clients of the new ones.
-    clients = Contexts(module.params).clients()
+    clients = Contexts(module.spec).clients()
     stopped = stop_former_members(module, control_plane, clients, dismiss_member, names)
-    returning = names or read_unavailable_contexts(control_plane, module.params["operator_namespace"])
+    returning = names or read_unavailable_contexts(control_plane, module.spec.operator_namespace)
     set_aside = prepare_return(module, control_plane, clients, returning)
     is_reconnected = reconnect(module, control_plane, clients, returning)
     if returning and not module.check_mode:
@@ -109,7 +110,7 @@ def unmark_contexts(module: Module) -> dict[str, Any]:
         is_recorded = {*plan.state.marks} & {*plan.to_unmark}
         is_needed = is_recorded or stand_ins.steps or not plan.state.is_applied(plan.marked_after)
         if is_needed or plan_pod_order(module, control_plane, plan.get_affected_clusters(plan.marked_after)):
-            method = plan.release.choose_method(module.params["method"], plan.marked_after)
+            method = plan.release.choose_method(module.spec.method, plan.marked_after)
             result |= {"changed": True, "method": method.name, "why_not_helm": method.reason}
             result["diff"] = {"before": {"marked": plan.state.marked}, "after": {"marked": list(plan.marked_after)}}
             result |= {} if module.check_mode else _apply(plan, method, stand_ins, orphans)
@@ -144,14 +145,14 @@ def _check(
         },
         other_verdicts={name: plan.health.verdicts[name].verdict for name in others},
         not_responding=[name for name in plan.health.not_responding if name not in reachable],
-        orphan_action=plan.module.params["orphans"],
-        delete_claims=plan.module.params["delete_claims"],
+        orphan_action=plan.module.spec.orphans,
+        delete_claims=plan.module.spec.delete_claims,
     )
 
 
 def _require_accepted(plan: FailoverPlan, refusals: Sequence[Finding], result: Mapping[str, Any]) -> None:
     """Raise ModuleError if a refusal is not accepted, and say in the message what was already written."""
-    refused = select_blocking(refusals, plan.module.params["accept"])
+    refused = select_blocking(refusals, plan.module.spec.accept)
     if refused:
         written = (
             "only its members were prepared"
@@ -207,20 +208,20 @@ def _handle_orphans(plan: FailoverPlan, orphans: OrphansByContext) -> None:
 
     A keeper is deleted if its Cluster no longer exists, or no longer has the keeper's context in its placement.
     """
-    params = plan.module.params
+    spec = plan.module.spec
     clusters = read_clusters(plan.control_plane)
     for context, context_orphans in orphans.items():
         for kept in list_keepers(plan.clients[context]):
             cluster = clusters.get(f"{kept.namespace}/{kept.name}")
             if cluster is None or context not in cluster.placement:
                 delete_keeper(plan.clients[context], kept)
-        if context_orphans and params["orphans"] == DELETE:
-            delete_orphans(plan.clients[context], context_orphans, params["delete_claims"])
-        elif context_orphans and params["orphans"] == ADOPT:
+        if context_orphans and spec.orphans == DELETE:
+            delete_orphans(plan.clients[context], context_orphans, spec.delete_claims)
+        elif context_orphans and spec.orphans == ADOPT:
             adopt_orphans(plan.clients[context], context_orphans)
 
 
-def _await_running_members(module: Module, contexts: Sequence[str]) -> None:
+def _await_running_members(module: Module[FailoverSpec], contexts: Sequence[str]) -> None:
     """Give the members that run in these contexts time to find the other members again.
 
     A timeout is no error, because the checks decide afterwards.
@@ -231,12 +232,12 @@ def _await_running_members(module: Module, contexts: Sequence[str]) -> None:
     def list_waiting() -> list[str]:
         return [each.name for each in _find_absent_voters(sampler, databases, contexts) if each.has_answered]
 
-    _await_members(module, list_waiting, min(_RECONNECT_SECONDS, module.params["members_timeout"]))
+    _await_members(module, list_waiting, min(_RECONNECT_SECONDS, module.spec.members_timeout))
 
 
 def _require_voting_members(plan: FailoverPlan) -> None:
     """Wait until every member in the returned contexts votes, or raise ModuleError after ``members_timeout``."""
-    timeout, sampler = plan.module.params["members_timeout"], _make_patient_sampler(plan.module)
+    timeout, sampler = plan.module.spec.members_timeout, _make_patient_sampler(plan.module)
     absent = list[_AbsentVoter]()
 
     def list_waiting() -> list[str]:
@@ -252,13 +253,13 @@ def _require_voting_members(plan: FailoverPlan) -> None:
         )
 
 
-def _make_patient_sampler(module: Module) -> HealthSampler:
+def _make_patient_sampler(module: Module[FailoverSpec]) -> HealthSampler:
     """Return a sampler for members that are catching up, and whose nodes are therefore busy.
 
     Queries that time out would go on running on those nodes, and delay the next queries. So this sampler asks little,
     and waits long.
     """
-    patient = {**module.params, "request_timeout": max(module.params["request_timeout"], _ANSWER_SECONDS)}
+    patient = replace(module.spec, request_timeout=max(module.spec.request_timeout, _ANSWER_SECONDS))
     return replace(HealthSampler.of(patient), checks_api_servers=False)
 
 
@@ -295,7 +296,7 @@ def _report(plan: FailoverPlan, refusals: Sequence[Finding], orphans: OrphansByC
         "unmarked": list(plan.to_unmark),
         "verdicts": {context: asdict(verdict) for context, verdict in plan.health.verdicts.items()},
         "refusals": [refusal.as_dict() for refusal in refusals],
-        "refused": bool(select_blocking(refusals, plan.module.params["accept"])),
+        "refused": bool(select_blocking(refusals, plan.module.spec.accept)),
         "orphans": {context: [asdict(orphan) for orphan in orphans[context]] for context in orphans},
         "changes_while_marked": changes,
         "unverified": list_unverified(plan.health, plan.to_unmark),

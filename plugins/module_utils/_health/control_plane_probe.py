@@ -16,6 +16,7 @@ from .._kubeblocks.context_record import read_record
 from .._kubeblocks.operator import get_pod_settings, list_operator_deployments
 from .._kubeblocks.rules.pod_settings import adapt_pod_settings
 from .._module import Module
+from .._spec.failover import HealthSpec
 
 _START_SECONDS = 20.0  # for the Pod to start
 
@@ -47,15 +48,17 @@ class ControlPlaneProbe:
 
 
 @contextmanager
-def start_control_plane_probe(module: Module, contexts: Contexts, seconds: float) -> Iterator[ControlPlaneProbe]:
+def start_control_plane_probe(
+    module: Module[HealthSpec], contexts: Contexts, seconds: float
+) -> Iterator[ControlPlaneProbe]:
     """Create a Pod in the control plane that can check the API servers, yield it, and delete it at the end.
 
     ``seconds`` says how long the Pod is needed. No Pod is created in check mode, if the option ``in_cluster`` forbids
     it, or if the cluster is not the recorded control plane. In those cases, and if the Pod does not start, the yielded
     probe has the reason in ``unavailable``.
     """
-    params, namespace = module.params, module.params["operator_namespace"]
-    if module.check_mode or params["in_cluster"] != "always":
+    spec, namespace = module.spec, module.spec.operator_namespace
+    if module.check_mode or spec.in_cluster != "always":
         yield ControlPlaneProbe("check mode creates no Pods" if module.check_mode else "creating Pods is disabled")
         return
     pod_seconds = seconds + _START_SECONDS
@@ -67,8 +70,8 @@ def start_control_plane_probe(module: Module, contexts: Contexts, seconds: float
             is_recorded = record.get(contexts.control, {}).get("uid") == read_cluster_uid(client)
             if is_recorded:
                 operator = get_pod_settings(list_operator_deployments(client, namespace))
-                settings = adapt_pod_settings(operator, params, in_control_plane=True)
-                pod = ProbePod(namespace, params["probe_image"], command, {}, settings)
+                settings = adapt_pod_settings(operator, spec, in_control_plane=True)
+                pod = ProbePod(namespace, spec.probe_image, command, {}, settings)
                 name = stack.enter_context(running_pod(client, pod, pod_seconds, _START_SECONDS))
         except (ApiError, ProbeError) as problem:
             yield ControlPlaneProbe(get_reason(problem))
@@ -78,6 +81,6 @@ def start_control_plane_probe(module: Module, contexts: Contexts, seconds: float
             return
         clients = {context: each for context, each in contexts.clients(1.0).items() if context != contexts.control}
         endpoints = {
-            context: get_api_endpoint(each, contexts[context].get("server") or "") for context, each in clients.items()
+            context: get_api_endpoint(each, contexts[context].server or "") for context, each in clients.items()
         }
         yield ControlPlaneProbe("", (client, namespace, name), list(endpoints), make_reach_command(endpoints, "2s"))

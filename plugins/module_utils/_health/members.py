@@ -22,6 +22,8 @@ from .._kubeblocks.members import read_members
 from .._kubeblocks.rules.members import MemberSample, publish_sample, select_members
 from .._kubeblocks.services import find_missing_addresses, list_peer_services
 from .._module import Module
+from .._spec.checks import MembersSpec
+from .._spec.shared import DatabaseSpec
 
 _EXEC_SECONDS = 8.0
 
@@ -48,17 +50,17 @@ class MembersState:
         return self.phase == "Running" or bool((self.unavailable or self.others) and self.phase == "Updating")
 
 
-def read_members_state(params: Mapping[str, Any]) -> MembersState:
+def read_members_state(spec: MembersSpec) -> MembersState:
     """Query the members of one database in all unmarked data planes in parallel, and return their state.
 
-    ``params`` are the options of the module ``database_members_info``. A cluster that does not respond raises no error,
+    ``spec`` are the options of the module ``database_members_info``. A cluster that does not respond raises no error,
     and is named in the ``problems`` of the result.
     """
-    contexts = Contexts(params)
-    cluster, marked, control_plane_problems = _read_control_plane(contexts, params)
-    needs_copy = cluster is None and not params["component"]  # only a Cluster or its copy names the engine
-    copy = find_copied_cluster(contexts, params["namespace"], params["name"]) if needs_copy else None
-    database = choose_database(cluster or copy, params)
+    contexts = Contexts(spec)
+    cluster, marked, control_plane_problems = _read_control_plane(contexts, spec)
+    needs_copy = cluster is None and not spec.component  # only a Cluster or its copy names the engine
+    copy = find_copied_cluster(contexts, spec.namespace, spec.name) if needs_copy else None
+    database = choose_database(cluster or copy, spec)
     engine = get_engine(database.definition)
     unavailable = database.unavailable_members(marked)
 
@@ -70,12 +72,12 @@ def read_members_state(params: Mapping[str, Any]) -> MembersState:
         return samples, find_missing_addresses(client, services)
 
     available = [context for context in contexts.data if context not in marked]
-    answers, failures = query_all(available, query, params["request_timeout"] + 4 * _EXEC_SECONDS)
+    answers, failures = query_all(available, query, spec.request_timeout + 4 * _EXEC_SECONDS)
     answered = list(answers.values())
     samples, others = select_members(database, [sample for found, _missing in answered for sample in found])
     missing = [line for _samples, lines in answered for line in lines]
     problems = control_plane_problems + [str(problem) for problem in failures.values()] + missing
-    problems += engine.find_problems(samples, params["replicas"], len(unavailable))
+    problems += engine.find_problems(samples, spec.replicas, len(unavailable))
     phase = "" if control_plane_problems else _get_current_phase(cluster)
     unanswered = [*map(str, failures.values())]
     unanswered += [f"{each['context']} {each['pod']}: {each['error']}" for each in samples if each.get("is_unknown")]
@@ -96,42 +98,42 @@ def _get_current_phase(cluster: Mapping[str, Any] | None) -> str:
     return "Updating" if is_old else phase
 
 
-def _read_control_plane(contexts: Contexts, params: Mapping[str, Any]) -> tuple[Any, list[str], list[str]]:
+def _read_control_plane(contexts: Contexts, spec: DatabaseSpec) -> tuple[Any, list[str], list[str]]:
     """Return the Cluster or None, the marked contexts, and a list with the control plane's error, if any."""
     if not contexts.control:
         return None, [], []
     try:
         client = contexts.client(contexts.control)
-        cluster = client.get(cluster_path(params["namespace"], params["name"]))
-        return cluster, read_unavailable_contexts(client, params["operator_namespace"]), []
+        cluster = client.get(cluster_path(spec.namespace, spec.name))
+        return cluster, read_unavailable_contexts(client, spec.operator_namespace), []
     except ApiError as problem:
         return None, [], [str(problem)]
 
 
-def check_members(module: Module, params: Mapping[str, Any], known: MembersState | None = None) -> dict[str, Any]:
+def check_members(module: Module, spec: MembersSpec, known: MembersState | None = None) -> dict[str, Any]:
     """Check whether the members form one healthy database, once or, with the option ``wait``, until they do.
 
-    A line is displayed whenever the problems change. ``params`` and the result are those of the module
+    A line is displayed whenever the problems change. ``spec`` and the result are those of the module
     ``database_members_info``. A timeout raises no error: the result then has ``problems``, and ``healthy`` is false. If
     only the Cluster's phase is missing, that is a problem for Updating, and otherwise a warning.
 
     ``known`` is a state that the caller has just read, which then serves as the first one.
     """
-    is_waiting = params["wait"] and not module.check_mode
+    is_waiting = spec.wait and not module.check_mode
     states: list[MembersState] = []
 
     def missing() -> list[str]:
-        state = known if known and not states else read_members_state(params)
+        state = known if known and not states else read_members_state(spec)
         states[:] = [state]
-        if params["wait_phase"] and not state.is_settled:
+        if spec.wait_phase and not state.is_settled:
             return [*state.problems, f"KubeBlocks reports phase {state.phase or 'unknown'}"]
         return list(state.problems)
 
-    subject, began = f"{params['component'] or 'database'} {params['namespace']}/{params['name']}", time.monotonic()
-    timeout = params["wait_timeout"] if is_waiting else 0
-    missing_at_end = wait_until(missing, timeout, module.display, subject=subject, pause=params["wait_sleep"])
+    subject, began = f"{spec.component or 'database'} {spec.key}", time.monotonic()
+    timeout = spec.wait_timeout if is_waiting else 0
+    missing_at_end = wait_until(missing, timeout, module.display, subject=subject, pause=spec.wait_sleep)
     seconds, (state,) = time.monotonic() - began, states
-    key = f"{params['namespace']}/{params['name']}"
+    key = spec.key
     alarms = state.engine.find_alarms(key, state.samples)  # they are reported, but not waited for
     problems = [*state.problems, *(alarm.advice for alarm in alarms)]
     for problem in [*state.engine.find_warnings(key, state.samples), *state.others]:
@@ -141,7 +143,7 @@ def check_members(module: Module, params: Mapping[str, Any], known: MembersState
         problems.append("KubeBlocks has not finished changing its members. Check that the operator runs")
     elif is_only_phase_missing:
         module.warn(
-            f"the members of {params['namespace']}/{params['name']} form one {state.engine.name}, but after "
+            f"the members of {spec.key} form one {state.engine.name}, but after "
             f"{seconds:.0f} s {missing_at_end[0]}. Check the operator's log and the Cluster's status."
         )
     return {

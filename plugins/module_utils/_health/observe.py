@@ -9,34 +9,19 @@ from __future__ import annotations
 import time
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, replace
-from typing import Any
 
-from .._contexts import CONTEXTS_OPTION, Contexts
+from .._contexts import Contexts
 from .._engines import get_engine
 from .._kube.errors import ModuleError
-from .._kubeblocks.clusters import DATABASES_OPTION, Databases
-from .._kubeblocks.rules.pod_settings import POD_OPTIONS
+from .._kubeblocks.clusters import Databases
 from .._kubeblocks.rules.quorum import Member, QuorumState, add_coordinator, assume_lost, calculate_quorum
 from .._module import Module
 from .._report import format_table
+from .._spec.failover import HealthSpec
 from .control_plane_probe import ControlPlaneProbe, start_control_plane_probe
 from .rules import verdict as rules
 from .rules.member_probe import merge_member_views
 from .sample import HealthSample, HealthSampler, get_sample_timeout
-
-# Options of all modules that check the health. Keep in sync with plugins/doc_fragments/_health.py.
-HEALTH_OPTIONS: dict[str, Any] = {
-    "contexts": CONTEXTS_OPTION,
-    "databases": DATABASES_OPTION,
-    "operator_namespace": {"type": "str", "default": "kb-system"},
-    "operator_release": {"type": "str", "default": "kubeblocks"},
-    "in_cluster": {"type": "str", "default": "always", "choices": ["always", "members"]},
-    "probe_image": {"type": "str", "default": ""},
-    **POD_OPTIONS,
-    "window": {"type": "float", "default": rules.WINDOW},
-    "samples": {"type": "int", "default": rules.MIN_SAMPLES},
-}
-
 
 _HEADER = ("CONTEXT", "VERDICT", "FOR", "REASON")
 
@@ -110,9 +95,9 @@ class HealthReport:
         return add_coordinator(own, coordinator, other) if other else None
 
 
-def require_long_observation(params: Mapping[str, Any]) -> None:
+def require_long_observation(spec: HealthSpec) -> None:
     """Raise ModuleError if the options ``window`` and ``samples`` are too small for a verdict."""
-    problem = rules.find_short_observation(params["window"], params["samples"])
+    problem = rules.find_short_observation(spec.window, spec.samples)
     if problem:
         raise ModuleError(
             f"cannot check whether clusters are dead: {problem}. A short disturbance of the network would look like a "
@@ -120,19 +105,17 @@ def require_long_observation(params: Mapping[str, Any]) -> None:
         )
 
 
-def observe_health(module: Module) -> HealthReport:
+def observe_health(module: Module[HealthSpec]) -> HealthReport:
     """Take samples from every vantage for a whole window, and return a report with a verdict on each data plane.
 
     That takes about ``window`` seconds, and about twice as long if a verdict changes on the way. Unless check mode or
     the option ``in_cluster`` forbids it, a temporary Pod is created in the control plane.
     """
-    sampler = HealthSampler.of(module.params)
+    sampler = HealthSampler.of(module.spec)
     databases = sampler.read_databases()
     sampler.use_recorded_servers()
     # The Pod must live as long as all samples may take. If a verdict changes on the way, there are twice as many.
-    seconds = (
-        2 * module.params["samples"] * (_get_pause(module.params) + get_sample_timeout(databases, sampler.contexts))
-    )
+    seconds = 2 * module.spec.samples * (_get_pause(module.spec) + get_sample_timeout(databases, sampler.contexts))
     with start_control_plane_probe(module, sampler.contexts, seconds) as probe:
         samples, verdicts = _take_samples(module, sampler, databases, probe)
     last = samples[-1]
@@ -145,33 +128,33 @@ def observe_health(module: Module) -> HealthReport:
 
 
 def _take_samples(
-    module: Module, sampler: HealthSampler, databases: Databases, probe: ControlPlaneProbe
+    module: Module[HealthSpec], sampler: HealthSampler, databases: Databases, probe: ControlPlaneProbe
 ) -> tuple[list[HealthSample], dict[str, rules.Verdict]]:
     """Take samples at regular intervals until there are enough, and return them with the last verdicts.
 
     Each change of a verdict is displayed.
     """
-    params, samples, shown = module.params, list[HealthSample](), dict[str, str]()
+    spec, samples, shown = module.spec, list[HealthSample](), dict[str, str]()
     # The window starts here: if it started earlier, a slow first sample would make it too short.
-    began, pause, seconds = time.monotonic(), _get_pause(params), 0.0
+    began, pause, seconds = time.monotonic(), _get_pause(spec), 0.0
     while True:
         samples.append(sampler.sample(seconds, samples[-1]["databases"] if samples else databases, probe))
-        verdicts = _get_verdicts(sampler.contexts, params, samples)
+        verdicts = _get_verdicts(sampler.contexts, spec, samples)
         current = {context: verdict.verdict for context, verdict in verdicts.items()}
         if current != shown:
             text = ", ".join(f"{context} {verdict}" for context, verdict in current.items())
             module.display(f"health: {text}, {seconds:.0f} s")
             shown = current
-        if is_complete(verdicts.values(), len(samples), seconds, params["window"], params["samples"]):
+        if is_complete(verdicts.values(), len(samples), seconds, spec.window, spec.samples):
             return samples, verdicts
         time.sleep(max(0.0, began + pause * len(samples) - time.monotonic()))
         seconds = round(time.monotonic() - began, 1)
 
 
-def _get_pause(params: Mapping[str, Any]) -> float:
+def _get_pause(spec: HealthSpec) -> float:
     """Return the seconds between the starts of two samples, so that the samples fill the window."""
-    window: float = params["window"]
-    gaps: int = max(1, params["samples"] - 1)
+    window: float = spec.window
+    gaps: int = max(1, spec.samples - 1)
     return window / gaps
 
 
@@ -192,9 +175,7 @@ def is_complete(
     return seconds >= windows * window and samples >= windows * min_samples
 
 
-def _get_verdicts(
-    contexts: Contexts, params: Mapping[str, Any], samples: list[HealthSample]
-) -> dict[str, rules.Verdict]:
+def _get_verdicts(contexts: Contexts, spec: HealthSpec, samples: list[HealthSample]) -> dict[str, rules.Verdict]:
     """Return the verdict on each data plane, from the samples that were taken so far."""
     databases, problems = samples[-1]["databases"], samples[-1]["problems"]
     verdicts = {
@@ -204,8 +185,8 @@ def _get_verdicts(
             list(contexts),
             control=contexts.control,
             has_members=any(each.is_observable_in(context) for each in databases.supported),
-            window=params["window"],
-            min_samples=params["samples"],
+            window=spec.window,
+            min_samples=spec.samples,
         )
         for context in contexts.data
     }

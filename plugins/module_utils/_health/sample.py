@@ -31,6 +31,7 @@ from .._kubeblocks.context_record import read_record
 from .._kubeblocks.operator import read_disabled_contexts
 from .._kubeblocks.rules.database import Database
 from .._kubeblocks.rules.members import MemberView, can_be_asked
+from .._spec.failover import HealthSpec
 from .control_plane_probe import ControlPlaneProbe
 from .rules.member_probe import get_context_views
 from .rules.verdict import HOST, Reachability, Sample
@@ -78,15 +79,15 @@ class HealthSampler:
     """Take health samples of a set of contexts, by querying their API servers and their members."""
 
     contexts: Contexts
-    params: Mapping[str, Any]
+    spec: HealthSpec
     clients: Mapping[str, Client]  # only for the contexts that exist in their kubeconfig
     checks_api_servers: bool = True  # whether members also try to reach the API servers, which only a verdict needs
 
     @classmethod
-    def of(cls, params: Mapping[str, Any]) -> HealthSampler:
+    def of(cls, spec: HealthSpec) -> HealthSampler:
         """Return a sampler for the contexts in the options of a module."""
-        contexts = Contexts(params)
-        return cls(contexts, params, contexts.clients())
+        contexts = Contexts(spec)
+        return cls(contexts, spec, contexts.clients())
 
     def read_databases(self) -> Databases:
         """Return the databases of the control plane, or those that the user has named if it does not respond.
@@ -96,7 +97,7 @@ class HealthSampler:
         try:
             return list_databases(self.clients[self.contexts.control])
         except (ApiError, KeyError):
-            return Databases([guess for each in self.params["databases"] for guess in guess_databases(each).values()])
+            return Databases([guess for each in self.spec.databases for guess in guess_databases(each).values()])
 
     def use_recorded_servers(self) -> None:
         """Let Pods query the API servers at their recorded addresses, unless the inventory has other addresses.
@@ -105,7 +106,7 @@ class HealthSampler:
         """
         with suppress(ApiError, KeyError):  # without a control plane there is no record
             client = self.clients[self.contexts.control]
-            self.contexts.use_recorded_servers(read_record(client, self.params["operator_namespace"]) or {})
+            self.contexts.use_recorded_servers(read_record(client, self.spec.operator_namespace) or {})
 
     def sample(self, at: float, previous: Databases, probe: ControlPlaneProbe) -> HealthSample:
         """Query all API servers and the members behind them at once, and return what each vantage reaches.
@@ -164,7 +165,7 @@ class HealthSampler:
     def _read_control_plane(self) -> dict[str, Any]:
         """Return the ``databases`` of the control plane, and as ``marked`` the contexts that the operator disables."""
         client = self.clients[self.contexts.control]
-        marked = read_disabled_contexts(client, self.params["operator_namespace"], self.params["operator_release"])
+        marked = read_disabled_contexts(client, self.spec.operator_namespace, self.spec.operator_release)
         return {"databases": list_databases(client), "marked": marked}
 
     def _list_member_pods(self, context: str, databases: Databases) -> list[tuple[Database, str]]:
@@ -205,7 +206,7 @@ class HealthSampler:
         ApiError if queries have failed and none has succeeded.
         """
         client = self.clients[context]
-        others = {name: self.contexts[name].get("server") or each.server for name, each in self.clients.items()}
+        others = {name: self.contexts[name].server or each.server for name, each in self.clients.items()}
         apis = {name: server for name, server in others.items() if name != context and self.checks_api_servers}
         timeout = _get_command_timeout(self.contexts)
         problems = list[ApiError]()

@@ -20,6 +20,7 @@ from pathlib import Path
 from typing import Any
 
 from .._report import remember_secrets
+from .._spec.shared import Connection
 from .credential_plugin import CredentialPlugin
 from .errors import ApiError, ModuleError
 from .proxy import Proxy, choose_proxy
@@ -358,19 +359,15 @@ def get_server_and_ca(kubeconfig: str, context: str) -> tuple[str, str]:
         return "", ""
 
 
-def make_client_config(context: dict[str, Any], timeout: float) -> ClientConfig:
-    """Return the ClientConfig for a module's options or one entry of its contexts.
+def make_client_config(connection: Connection, timeout: float) -> ClientConfig:
+    """Return the ClientConfig for a module's own context, for one of its contexts, or for the context of a Secret.
 
-    The dictionary has ``context`` and optionally ``kubeconfig``. If it also has ``kubeconfig_context``, that is the
-    name in the kubeconfig, ``context`` is the name in KubeBlocks, and ``uid`` may name the only cluster to write to.
     ``timeout`` is in seconds.
     """
-    kubeconfig = context.get("kubeconfig") or get_default_kubeconfig()
-    if "kubeconfig_context" in context:
-        return ClientConfig(
-            context["kubeconfig_context"], kubeconfig, timeout, context["context"], context.get("uid", "")
-        )
-    return ClientConfig(context["context"], kubeconfig, timeout)
+    kubeconfig = connection.kubeconfig or get_default_kubeconfig()
+    if not connection.kubeconfig_context:
+        return ClientConfig(connection.context, kubeconfig, timeout)
+    return ClientConfig(connection.kubeconfig_context, kubeconfig, timeout, connection.context, connection.pinned_uid)
 
 
 def get_default_kubeconfig() -> str:

@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
+from .._spec.network import MetallbSpec
 from .networks import complete_range
 from .ownership import OWN_LABELS
 
@@ -23,34 +24,32 @@ _FIELDS = {
 }
 
 
-def make_objects(params: Mapping[str, Any]) -> list[dict[str, Any]]:
+def make_objects(spec: MetallbSpec) -> list[dict[str, Any]]:
     """Return MetalLB's address pool, BGP peers and advertisements for the options of a module.
 
     Each object comes after the objects that it refers to.
     """
     pool = {
-        "addresses": [complete_range(text) for text in params["addresses"]],
-        "autoAssign": params["auto_assign"],
-        "avoidBuggyIPs": params["avoid_buggy_ips"],
+        "addresses": [complete_range(text) for text in spec.addresses],
+        "autoAssign": spec.auto_assign,
+        "avoidBuggyIPs": spec.avoid_buggy_ips,
     }
-    objects = [_make_object(params, V1, "IPAddressPool", params["pool"], pool)]
-    objects += [_make_object(params, V2, "BGPPeer", peer["name"], _make_spec(peer)) for peer in params["bgp_peers"]]
-    selected_pools = {"ipAddressPools": [params["pool"]]}
-    if params["layer2"]:
-        interfaces = {"interfaces": params["interfaces"]} if params["interfaces"] else {}
-        objects.append(_make_object(params, V1, "L2Advertisement", params["pool"], selected_pools | interfaces))
+    objects = [_make_object(spec, V1, "IPAddressPool", spec.pool, pool)]
+    objects += [_make_object(spec, V2, "BGPPeer", peer["name"], _make_spec(peer)) for peer in spec.bgp_peers]
+    selected_pools = {"ipAddressPools": [spec.pool]}
+    if spec.layer2:
+        interfaces = {"interfaces": spec.interfaces} if spec.interfaces else {}
+        objects.append(_make_object(spec, V1, "L2Advertisement", spec.pool, selected_pools | interfaces))
     return objects + [
-        _make_object(params, V1, "BGPAdvertisement", entry["name"], selected_pools | _make_spec(entry))
-        for entry in params["bgp_advertisements"]
+        _make_object(spec, V1, "BGPAdvertisement", entry["name"], selected_pools | _make_spec(entry))
+        for entry in spec.bgp_advertisements
     ]
 
 
-def _make_object(
-    params: Mapping[str, Any], version: str, kind: str, name: str, spec: Mapping[str, Any]
-) -> dict[str, Any]:
+def _make_object(spec: MetallbSpec, version: str, kind: str, name: str, content: Mapping[str, Any]) -> dict[str, Any]:
     """Return one object of MetalLB in the namespace from the options, with the labels of this collection."""
-    metadata = {"namespace": params["namespace"], "name": name, "labels": dict(OWN_LABELS)}
-    return {"apiVersion": version, "kind": kind, "metadata": metadata, "spec": dict(spec)}
+    metadata = {"namespace": spec.namespace, "name": name, "labels": dict(OWN_LABELS)}
+    return {"apiVersion": version, "kind": kind, "metadata": metadata, "spec": dict(content)}
 
 
 def _make_spec(options: Mapping[str, Any]) -> dict[str, Any]:

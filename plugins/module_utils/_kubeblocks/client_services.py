@@ -6,7 +6,6 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
 
-from .._contexts import Contexts
 from .._kube.client import Client
 from .._kube.errors import ModuleError
 from .._kube.exposure import (
@@ -21,13 +20,18 @@ from .._kube.objects import Change, Removal, object_path, plan_changes, summariz
 from .._kube.ownership import FIELD_MANAGER, describe_foreign_object
 from .._kube.wait import wait_until
 from .._module import Module
+from .._spec.etcd import ServicesSpec
 from .rules.database import Database
 from .rules.services import DATABASE_LABEL, Exposure, get_load_balancer_addresses
 from .services import find_missing_addresses, list_client_services
 
 
 def apply_client_services(
-    module: Module, client: Client, database: Database, desired: Sequence[dict[str, Any]], more: Sequence[Change] = ()
+    module: Module[ServicesSpec],
+    client: Client,
+    database: Database,
+    desired: Sequence[dict[str, Any]],
+    more: Sequence[Change] = (),
 ) -> dict[str, Any]:
     """Make the client Services of a database in one data plane match ``desired``, and delete its other ones.
 
@@ -49,28 +53,28 @@ def apply_client_services(
             client.apply(object_path(change.desired), change.desired)
         for removal in superfluous:
             client.delete(object_path(removal.observed))
-        missing = _wait_for_addresses(module, client, database, desired) if module.params["wait"] else []
+        missing = _wait_for_addresses(module, client, database, desired) if module.spec.wait else []
         created = [change.desired["metadata"]["name"] for change in changes if change.observed is None]
         if problems := [*_close_public_services(module, client, database, created), *missing]:
             raise ModuleError("\n".join(problems))
     return result
 
 
-def make_exposure(params: Mapping[str, Any], *, several: bool, has_tls: bool) -> Exposure:
+def make_exposure(spec: ServicesSpec, *, several: bool, has_tls: bool) -> Exposure:
     """Return how clients connect to a database, from the options of a module.
 
     ``several`` says whether more than one Service gets the same annotations. Raises ModuleError if the settings for
     load balancers are unsafe.
     """
-    if params["exposure"] != LOAD_BALANCER:
-        return Exposure(params["exposure"])
-    settings = (params["clouds"], params["scope"], params["annotations"])
-    owner = f"{params['context']}, clients"
-    findings = check_load_balancers(owner, *settings, params["accept"], several=several, has_tls=has_tls)
+    if spec.exposure != LOAD_BALANCER:
+        return Exposure(spec.exposure)
+    settings = (spec.clouds, spec.scope, spec.annotations)
+    owner = f"{spec.context}, clients"
+    findings = check_load_balancers(owner, *settings, spec.accept, several=several, has_tls=has_tls)
     if findings:
         raise ModuleError("\n".join(str(finding) for finding in findings))
     annotations = {key: str(value) for key, value in make_annotations(*settings).items()}
-    return Exposure(LOAD_BALANCER, annotations, params["load_balancer_class"])
+    return Exposure(LOAD_BALANCER, annotations, spec.load_balancer_class)
 
 
 def _plan_changes(
@@ -93,33 +97,35 @@ def _require_own_service(client: Client, body: dict[str, Any]) -> None:
 
 
 def _wait_for_addresses(
-    module: Module, client: Client, database: Database, desired: Iterable[Mapping[str, Any]]
+    module: Module[ServicesSpec], client: Client, database: Database, desired: Iterable[Mapping[str, Any]]
 ) -> list[str]:
     """Wait until each desired load balancer has an address, and return lines about those that get none in time."""
     names = {body["metadata"]["name"] for body in desired if body["spec"]["type"] == "LoadBalancer"}
-    timeout = module.params["wait_timeout"]
+    timeout = module.spec.wait_timeout
 
     def missing() -> list[str]:
         services = list_client_services(client, database) if names else {}
         return find_missing_addresses(client, [body for name, body in services.items() if name in names])
 
-    lines = wait_until(missing, timeout, module.display, pause=module.params["wait_sleep"])
+    lines = wait_until(missing, timeout, module.display, pause=module.spec.wait_sleep)
     cure = (
         "Add addresses to the pool, or fix the load balancer controller, then run again. The run continues from here."
     )
     return [*(f"{line}, after {timeout} s." for line in lines), cure] if lines else []
 
 
-def _close_public_services(module: Module, client: Client, database: Database, created: Sequence[str]) -> list[str]:
+def _close_public_services(
+    module: Module[ServicesSpec], client: Client, database: Database, created: Sequence[str]
+) -> list[str]:
     """Delete new Services that got an address on the internet although internal load balancers were requested.
 
     Clients may need the Services that existed before, so these are only reported. Returns the lines of an error
     message, or an empty list.
     """
-    params = module.params
-    has_own_range = bool(Contexts(params).get(client.context, {}).get("pools"))
-    is_public_allowed = params["scope"] != INTERNAL or PLAIN_HTTP in params["accept"]
-    if params["exposure"] != LOAD_BALANCER or has_own_range or is_public_allowed:
+    spec = module.spec
+    has_own_range = any(each.pools for each in spec.contexts if each.context == client.context)
+    is_public_allowed = spec.scope != INTERNAL or PLAIN_HTTP in spec.accept
+    if spec.exposure != LOAD_BALANCER or has_own_range or is_public_allowed:
         return []
     problems = []
     for name, body in list_client_services(client, database).items():

@@ -22,6 +22,7 @@ from .._kube.objects import collection_path, object_path
 from .._kube.ownership import OWN_LABELS, make_selector
 from .._kube.parallel import query_all
 from .._module import Module
+from .._spec.shared import DatabaseName, DatabaseSpec
 from .clusters import cluster_path
 from .marks import list_unmarked, read_unavailable_contexts
 from .rules.agreement import choose_version, list_versions, make_id
@@ -184,46 +185,44 @@ def list_remains(client: Client, cluster: Mapping[str, Any]) -> dict[str, str]:
     return {f"{kind} {each['name']}": each["uid"] for kind, each in found if not each.get("deletionTimestamp")}
 
 
-def save_copies(module: Module) -> dict[str, Any]:
+def save_copies(module: Module, name: DatabaseName) -> dict[str, Any]:
     """Save a copy of the module's Cluster in each unmarked data plane of its placement that lacks a current one.
 
     The options ``namespace`` and ``name`` select the Cluster. Returns ``changed``, and as ``copies`` the contexts whose
     copy was missing or outdated. In check mode, nothing is written. A data plane that fails only causes a warning.
     Raises ApiError for the control plane.
     """
-    params, contexts, control = module.params, Contexts(module.params), module.client()
-    cluster = control.get(cluster_path(params["namespace"], params["name"]))
+    spec, contexts, control = module.spec, Contexts(module.spec), module.client()
+    cluster = control.get(cluster_path(name.namespace, name.name))
     if cluster is None:  # in check mode it may not exist yet
         return {"changed": False, "copies": []}
-    marked = read_unavailable_contexts(control, params["operator_namespace"])
+    marked = read_unavailable_contexts(control, spec.operator_namespace)
     places = [each for each in dict.fromkeys(get_placement(cluster)) if each in contexts and each not in marked]
     answers, problems = query_all(
-        places, lambda name: save_copy(contexts.client(name), cluster, dry_run=module.check_mode), _SECONDS
+        places, lambda context: save_copy(contexts.client(context), cluster, dry_run=module.check_mode), _SECONDS
     )
     for context, problem in problems.items():
-        module.warn(
-            f"{context}: cannot save a copy of Cluster {params['namespace']}/{params['name']}: {get_reason(problem)}"
-        )
+        module.warn(f"{context}: cannot save a copy of Cluster {name.key}: {get_reason(problem)}")
     changed = [context for context, is_changed in answers.items() if is_changed]
     return {"changed": bool(changed), "copies": changed}
 
 
-def require_unused_name(params: Mapping[str, Any], control: Client, cluster: Mapping[str, Any]) -> None:
+def require_unused_name(spec: DatabaseSpec, control: Client, cluster: Mapping[str, Any]) -> None:
     """Raise ModuleError if a data plane has volumes or a Cluster copy of an earlier database with this name.
 
     The clients of the earlier database would find an empty database. A person can accept the risk
     ``cluster.name_taken=ID`` for exactly the objects that were found. The error is also raised if a data plane does not
     respond. Marked contexts are not asked, because the record of marks says what they have.
     """
-    contexts, available = Contexts(params), list_unmarked(params, control)
+    contexts, available = Contexts(spec), list_unmarked(spec, control)
     answers, problems = query_all(available, lambda name: list_remains(contexts.client(name), cluster), _SECONDS)
-    refusal = f"{control.context}: cannot create Cluster {params['namespace']}/{params['name']}"
+    refusal = f"{control.context}: cannot create Cluster {spec.key}"
     if problems:
         lines = "".join(f"\n  {context}: {get_reason(problem)}" for context, problem in problems.items())
         raise ModuleError(f"{refusal}: these clusters may have an earlier one. Run again when they respond:{lines}")
     found = {context: objects for context, objects in answers.items() if objects}
     risk = f"cluster.name_taken={make_id(json.dumps(found, sort_keys=True))}"
-    if found and risk not in params["accept"]:
+    if found and risk not in spec.accept:
         lines = "".join(f"\n  {context}: {', '.join(objects)}" for context, objects in found.items())
         raise ModuleError(
             f"{refusal}: there was a database with this name, and a new one would not continue it. If its control "

@@ -18,23 +18,6 @@ def cluster_path(namespace: str, name: str) -> str:
 
 
 CLUSTERS = "/apis/apps.kubeblocks.io/v1/clusters"
-# A Cluster and its operator. Keep in sync with plugins/doc_fragments/_cluster.py.
-CLUSTER_OPTIONS: dict[str, Any] = {
-    "namespace": {"type": "str", "required": True},
-    "name": {"type": "str", "required": True},
-    "operator_namespace": {"type": "str", "default": "kb-system"},
-}
-# Databases to check while the control plane is unreachable. Keep in sync with plugins/doc_fragments/_health.py.
-DATABASES_OPTION: dict[str, Any] = {
-    "type": "list",
-    "elements": "dict",
-    "default": [],
-    "options": {
-        "namespace": {"type": "str", "required": True},
-        "name": {"type": "str", "required": True},
-        "component": {"type": "str"},
-    },
-}
 
 
 @dataclass(frozen=True)

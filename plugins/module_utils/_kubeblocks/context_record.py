@@ -15,6 +15,7 @@ from .._kube.errors import ApiError, ModuleError, make_other_cluster_error
 from .._kube.objects import Change, object_path
 from .._kube.parallel import query_all
 from .._module import Module
+from .._spec.shared import OneContextSpec
 from .rules import context_record as rules
 
 _DEADLINE = 30.0
@@ -52,49 +53,45 @@ def get_control_plane_uid(namespace: Mapping[str, Any] | None) -> str:
     return str((namespace or {}).get("metadata", {}).get("annotations", {}).get(rules.CONTROL_PLANE_ANNOTATION, ""))
 
 
-def update_record(module: Module) -> dict[str, Any]:
+def update_record(module: Module[OneContextSpec]) -> dict[str, Any]:
     """Write the identity of each context that responds into the record of contexts, and keep the other entries.
 
     Returns ``changed``, ``diff``, and the new record as ``contexts``. In check mode, nothing is written. Raises
     ApiError. Raises ModuleError before writing if a context leads to another cluster than recorded or expected, if two
     contexts lead to the same cluster, or if a context without an entry does not respond.
     """
-    params, client = module.params, module.client()
-    contexts = Contexts(params, by="name")
-    before = read_record(client, params["operator_namespace"]) or {}
+    spec, client = module.spec, module.client()
+    contexts = Contexts(spec, by="name")
+    before = read_record(client, spec.operator_namespace) or {}
 
     def query(name: str) -> dict[str, str]:
-        other, recorded = contexts.client(name), before.get(contexts[name]["context"], {})
+        other, recorded = contexts.client(name), before.get(contexts[name].context, {})
         return {**read_cluster_identity(other), "server": find_recorded_server(other, recorded)}
 
     answers, problems = query_all(contexts, query, _DEADLINE)
     _require_known(before, contexts, problems)
-    observed = {name: {"context": contexts[name]["context"], "uid": answer["uid"]} for name, answer in answers.items()}
+    observed = {name: {"context": contexts[name].context, "uid": answer["uid"]} for name, answer in answers.items()}
     may_be_control_plane = contexts.may_be_control_plane
     uids = {name: answer["uid"] for name, answer in answers.items()}
     problems_found: list[object] = list(
-        rules.check_recorded_clusters(observed, before, params["context"], may_be_control_plane)
+        rules.check_recorded_clusters(observed, before, spec.context, may_be_control_plane)
     )
     problems_found += rules.check_duplicate_clusters(
-        uids, {name: entry["plane"] for name, entry in contexts.items()}, may_be_control_plane
+        uids, {name: entry.plane for name, entry in contexts.items()}, may_be_control_plane
     )
     problems_found += [
         make_other_cluster_error(name, "record it", expected, uid)
         for name, uid in uids.items()
-        if (expected := contexts[name].get("uid")) and uid != expected
+        if (expected := contexts[name].pinned_uid) and uid != expected
     ]
     if problems_found:
         raise ModuleError("nothing was recorded:\n" + "\n".join(f"  {finding}" for finding in problems_found))
-    after = before | {
-        contexts[name]["context"]: {key: answers[name][key] for key in RECORDED_FIELDS} for name in answers
-    }
-    hosts_before = {
-        name: host for name, host in read_recorded_names(client, params["operator_namespace"]).items() if host
-    }
+    after = before | {contexts[name].context: {key: answers[name][key] for key in RECORDED_FIELDS} for name in answers}
+    hosts_before = {name: host for name, host in read_recorded_names(client, spec.operator_namespace).items() if host}
     hosts = hosts_before | {
-        entry["context"]: name
+        entry.context: name
         for name, entry in contexts.items()
-        if entry["context"] in hosts_before or entry["context"] != entry["kubeconfig_context"]
+        if entry.context in hosts_before or entry.context != entry.kubeconfig_context
     }
     return _apply(module, client, _make_data(before, hosts_before), _make_data(after, hosts)) | {"contexts": after}
 
@@ -116,7 +113,7 @@ def _require_known(before: ContextRecord, contexts: Contexts, problems: Mapping[
     unknown = [
         problem if isinstance(problem, ApiError) else ModuleError(f"{name}: {problem}")
         for name, problem in problems.items()
-        if contexts[name]["context"] not in before
+        if contexts[name].context not in before
     ]
     if unknown:
         raise ModuleError(
@@ -130,7 +127,7 @@ def _apply(module: Module, client: Client, before: Mapping[str, str], after: Map
     body = {
         "apiVersion": "v1",
         "kind": "ConfigMap",
-        "metadata": {"namespace": module.params["operator_namespace"], "name": RECORD_CONFIG_MAP},
+        "metadata": {"namespace": module.spec.operator_namespace, "name": RECORD_CONFIG_MAP},
         "data": dict(after),
     }
     if after != before and not module.check_mode:

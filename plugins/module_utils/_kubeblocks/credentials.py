@@ -3,7 +3,6 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
@@ -12,19 +11,9 @@ from .._kube.errors import ModuleError
 from .._kube.kubeconfig import make_client_config
 from .._kube.objects import SecretData, read_secret
 from .._kube.ownership import make_selector
+from .._spec.shared import SecretSpec
 from .rules.services import is_original_login, make_login_labels
 
-# A Secret with a user of etcd. The keys are those of Secrets of type kubernetes.io/basic-auth.
-CREDENTIALS_SECRET_OPTION: dict[str, Any] = {
-    "type": "dict",
-    "no_log": False,  # the option has only the name of the Secret, and not its data
-    "options": {
-        "kubeconfig": {"type": "path"},
-        "context": {"type": "str", "required": True},
-        "namespace": {"type": "str", "required": True},
-        "name": {"type": "str", "required": True},
-    },
-}
 _SECRET_SECONDS = 10.0
 
 
@@ -36,16 +25,16 @@ class Credentials:
     password: str = field(repr=False)
 
 
-def read_named_secret(secret: Mapping[str, Any]) -> SecretData:
+def read_named_secret(secret: SecretSpec) -> SecretData:
     """Return the decoded data of the Secret that a module option names, or {} if the Secret does not exist.
 
-    ``secret`` has ``context``, ``namespace``, ``name`` and optionally ``kubeconfig``. Raises ApiError.
+    Raises ApiError.
     """
-    client = Client(make_client_config(dict(secret), _SECRET_SECONDS))
-    return read_secret(client, secret["namespace"], secret["name"])
+    client = Client(make_client_config(secret, _SECRET_SECONDS))
+    return read_secret(client, secret.namespace, secret.name)
 
 
-def read_credentials(secret: Mapping[str, Any] | None) -> Credentials | None:
+def read_credentials(secret: SecretSpec | None) -> Credentials | None:
     """Return the user of etcd from the Secret that the option ``credentials_secret`` names, or None if it is unset.
 
     Raises ModuleError if the Secret does not exist or lacks ``username`` or ``password``, and ApiError if it cannot be
@@ -56,7 +45,7 @@ def read_credentials(secret: Mapping[str, Any] | None) -> Credentials | None:
     data = read_named_secret(secret)
     if not (data.get("username") and data.get("password")):
         raise ModuleError(
-            f"{secret['context']}: cannot log in to etcd: the Secret {secret['namespace']}/{secret['name']} does not "
+            f"{secret.context}: cannot log in to etcd: the Secret {secret.namespace}/{secret.name} does not "
             "exist, or lacks a username or password. Create it with these two keys."
         )
     return Credentials(data["username"].decode(errors="replace"), data["password"].decode(errors="replace"))

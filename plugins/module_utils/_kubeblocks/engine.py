@@ -13,6 +13,7 @@ from typing import Any
 from .._findings.finding import Finding
 from .._kube.client import Client
 from .._module import Module
+from .._spec.operations import RepairSpec
 from .leader import LeaderMove
 from .rules.database import Database
 from .rules.engine import EngineRules, Target, Times
@@ -64,7 +65,7 @@ class Engine(EngineRules):
         """
 
     @abstractmethod
-    def repair(self, module: Module, database: Database) -> Result:
+    def repair(self, module: Module[RepairSpec], database: Database) -> Result:
         """Repair the broken members of a database, and return the result of the module ``database_repair``."""
 
     @abstractmethod

@@ -73,7 +73,7 @@ def stop_former_members(
     The keepers of these members are deleted first, and the operator does not create the Pods again while the mark
     exists. ``dismiss`` gets the metadata of each Pod, and lets it stop at once.
     """
-    marks = read_marks(control, module.params["operator_namespace"])
+    marks = read_marks(control, module.spec.operator_namespace)
     selected_marks = {context: entry for context, entry in marks.items() if context in contexts or not contexts}
     if not selected_marks:
         return []
@@ -104,7 +104,7 @@ def check_former_members(contexts: Contexts, marks: Mapping[str, Mapping[str, An
     if contexts.control not in clients:
         return []
     pods = find_former_pods(clients, marks, list_clusters(clients[contexts.control]))
-    return make_findings(pods, {context: entry["name"] for context, entry in contexts.items()})
+    return make_findings(pods, {context: entry.name for context, entry in contexts.items()})
 
 
 def make_findings(pods: PodsByContext, names: Mapping[str, str]) -> list[Finding]:

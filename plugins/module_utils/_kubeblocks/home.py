@@ -3,11 +3,11 @@
 
 from __future__ import annotations
 
-from dataclasses import replace
 from typing import Any
 
 from .._kube.objects import object_path
 from .._module import Module
+from .._spec.shared import DatabaseName
 from .cluster_copies import save_copies
 from .rules.home import MOVED_AWAY, is_moved_away
 
@@ -25,6 +25,5 @@ def note_leader(module: Module, cluster: dict[str, Any], home: str, leader: str)
     if not module.check_mode:
         patch = {"metadata": {"annotations": {MOVED_AWAY: home if is_away else None}}}
         cluster["metadata"] = module.client().patch(object_path(cluster), patch)["metadata"]
-        names = {key: cluster["metadata"][key] for key in ("namespace", "name")}
-        save_copies(replace(module, params=module.params | names))
+        save_copies(module, DatabaseName(namespace=cluster["metadata"]["namespace"], name=cluster["metadata"]["name"]))
     return True

@@ -8,6 +8,7 @@ import json
 import os
 from collections.abc import Mapping, Sequence
 from contextlib import nullcontext, suppress
+from dataclasses import asdict, replace
 from pathlib import Path
 from typing import Any
 
@@ -21,6 +22,7 @@ from .._kube.errors import ApiError, ModuleError, make_other_cluster_error
 from .._kube.kubeconfig import write_portable_kubeconfig
 from .._kube.parallel import query_all
 from .._module import Module
+from .._spec.shared import OneContextSpec
 from .context_record import get_control_plane_uid, read_record
 from .marks import read_unavailable_contexts
 from .rules import context_record as rules
@@ -37,7 +39,7 @@ _BLOCKING_FINDINGS = (
 )
 
 
-def verify_identity(module: Module) -> None:
+def verify_identity(module: Module[OneContextSpec]) -> None:
     """Raise ModuleError if a context leads to another cluster than recorded, or than earlier in this run.
 
     The first module of a run for this context compares with the record of contexts, and notes the UIDs in a local file.
@@ -47,8 +49,8 @@ def verify_identity(module: Module) -> None:
     An invalid inventory also causes ModuleError, and a cluster that does not respond can cause ApiError. Without the
     option ``contexts``, nothing is verified.
     """
-    params, contexts = module.params, Contexts(module.params)
-    own = params["context"]
+    spec, contexts = module.spec, Contexts(module.spec)
+    own = spec.context
     if not contexts:
         return
     if own not in contexts:
@@ -56,7 +58,7 @@ def verify_identity(module: Module) -> None:
             f"{own}: cannot verify which cluster this is: no host of the inventory has this context. Set "
             "kubeblocks_context in the inventory, and not in a play."
         )
-    _require_none(own, [each for each in check_inventory(params["contexts"]) if each.id in _BLOCKING_FINDINGS])
+    _require_none(own, [each for each in check_inventory(spec.contexts) if each.id in _BLOCKING_FINDINGS])
     client, note = module.client(), _get_note_path(module)
     control = client if own == contexts.control else contexts.client(contexts.control)
     observed, is_noted = {own: read_cluster_uid(client)}, bool(note and note.exists())
@@ -68,7 +70,7 @@ def verify_identity(module: Module) -> None:
         module.uids = json.loads(note.read_text())
         _require_same(module.uids, observed)
     else:
-        expected = {name: entry["expected_uid"] for name, entry in contexts.items() if entry.get("expected_uid")}
+        expected = {name: entry.expected_uid for name, entry in contexts.items() if entry.expected_uid}
         _require_same(expected, observed)
         module.uids = expected | _check_record(module, client, control, observed)
         _require_same(expected, module.uids)
@@ -76,7 +78,8 @@ def verify_identity(module: Module) -> None:
             draft = note.with_suffix(f".{os.getpid()}")
             draft.write_text(json.dumps(module.uids))
             draft.replace(note)
-    params["contexts"] = [{**entry, "uid": module.uids.get(name, "")} for name, entry in contexts.items()]
+    pinned = [replace(entry, pinned_uid=module.uids.get(name, "")) for name, entry in contexts.items()]
+    module.spec = replace(spec, contexts=pinned)
 
 
 def describe_identity(module: Module) -> dict[str, Any]:
@@ -86,7 +89,7 @@ def describe_identity(module: Module) -> dict[str, Any]:
     ``data_planes`` and ``names``, as the module context_identity_info documents them. This may write files, such as a
     kubeconfig, into the private folder of the run. Raises ApiError.
     """
-    client, contexts = module.client(), Contexts(module.params)
+    client, contexts = module.client(), Contexts(module.spec)
     return {
         "context": client.config.context,
         "kubeconfig": write_portable_kubeconfig(client.config, module.private_folder),
@@ -95,16 +98,17 @@ def describe_identity(module: Module) -> dict[str, Any]:
         **get_server_identity(client),
         "control_plane_uid": module.uids.get(contexts.control, ""),
         "data_planes": contexts.data,
-        "names": make_aliases(module.params["contexts"]),
+        "names": make_aliases(module.spec.contexts),
     }
 
 
-def _get_note_path(module: Module) -> Path | None:
+def _get_note_path(module: Module[OneContextSpec]) -> Path | None:
     """Return the path of the file with the UIDs that this run has verified with the same options.
 
     Returns None if the run has no private folder, so that no file outlives the module.
     """
-    options = json.dumps([module.params[key] for key in ("context", "kubeconfig", "operator_namespace", "contexts")])
+    spec = module.spec
+    options = json.dumps([spec.context, spec.kubeconfig, spec.operator_namespace, [*map(asdict, spec.contexts)]])
     name = f"identity-{hashlib.sha256(options.encode()).hexdigest()}"
     return Path(module.private_folder, name) if module.private_folder else None
 
@@ -123,7 +127,7 @@ def _check_record(module: Module, client: Client, control: Client, known: Mappin
     that are not marked. Raises ModuleError if a context leads to another cluster than recorded, if two contexts lead to
     the same cluster, or if a data plane belongs to another control plane.
     """
-    contexts, namespace = Contexts(module.params), module.params["operator_namespace"]
+    contexts, namespace = Contexts(module.spec), module.spec.operator_namespace
     record, path = read_record(control, namespace), f"/api/v1/namespaces/{namespace}"
     if client is control:
         marked = read_unavailable_contexts(control, namespace)  # a module that writes to a marked cluster checks it
@@ -132,7 +136,7 @@ def _check_record(module: Module, client: Client, control: Client, known: Mappin
     else:
         names, answers = [], {client.context: (known[client.context], get_control_plane_uid(client.get(path)))}
     uids = {contexts.control: known[contexts.control]} | {context: uid for context, (uid, _named) in answers.items()}
-    planes = {context: entry["plane"] for context, entry in contexts.items()}
+    planes = {context: entry.plane for context, entry in contexts.items()}
     observed = {context: {"context": context, "uid": uid} for context, uid in uids.items()}
     named_uids = {context: named for context, (_uid, named) in answers.items()}
     findings = rules.check_duplicate_clusters(uids, planes, contexts.may_be_control_plane)

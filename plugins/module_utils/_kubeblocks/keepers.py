@@ -31,6 +31,7 @@ from .._kube.parallel import query_all
 from .._kube.wait import wait_until
 from .._module import Module
 from .._report import make_line
+from .._spec.etcd import KeepersSpec
 from .context_record import read_record
 from .keeper_pod import PAUSED, Seen, Step, choose_step, is_ready, parse_problem, parse_saved
 from .marks import connect_unmarked, read_unavailable_contexts
@@ -66,7 +67,7 @@ def _read_data(client: Client, database: Database) -> dict[str, str] | None:
     return None if body is None else dict(body.get("data") or {})
 
 
-def update_keepers(module: Module, databases: Sequence[Database]) -> dict[str, Any]:
+def update_keepers(module: Module[KeepersSpec], databases: Sequence[Database]) -> dict[str, Any]:
     """Create or update the keepers of these databases in each unmarked data plane in which they have members.
 
     This also sets the pauses that the record of restores demands, and waits until each keeper runs and has saved the
@@ -75,8 +76,8 @@ def update_keepers(module: Module, databases: Sequence[Database]) -> dict[str, A
     """
     if not databases:
         return summarize_steps([])
-    image, settings = module.params["image"], make_pod_settings(module.params)
-    restores = read_present_restores(module.client(), module.params["operator_namespace"])
+    image, settings = module.spec.image, make_pod_settings(module.spec)
+    restores = read_present_restores(module.client(), module.spec.operator_namespace)
     clients = connect_unmarked(module).values()
     places = [(client, each) for each in databases for client in clients if each.members_in(client.context)]
     plans = [_plan_keeper(client, database, image, settings) for client, database in places]
@@ -89,7 +90,7 @@ def update_keepers(module: Module, databases: Sequence[Database]) -> dict[str, A
     if not module.check_mode:
         for plan in plans:
             if plan.starting:
-                await_deployment(plan.client, plan.starting, module.params["wait_timeout"], module.display)
+                await_deployment(plan.client, plan.starting, module.spec.wait_timeout, module.display)
             _await_saved_pods(module, plan.client, plan.database)
     return result
 
@@ -124,7 +125,7 @@ def follow_restores(
     Returns the clients of the clusters that have members and respond, so that the caller waits for no other cluster.
     Raises ApiError for the control plane.
     """
-    namespace = module.params["operator_namespace"]
+    namespace = module.spec.operator_namespace
     restores = read_present_restores(control_plane, namespace)
     recorded = read_record(control_plane, namespace) or {}
     marked = read_unavailable_contexts(control_plane, namespace)
@@ -198,7 +199,7 @@ def _await_saved_pods(module: Module, client: Client, database: Database) -> Non
                 unsaved.append(f"{client.context}: the keeper has not saved the Pod of {member}")
         return unsaved
 
-    timeout = module.params["wait_timeout"]
+    timeout = module.spec.wait_timeout
     if missing := wait_until(find_missing, timeout, module.display, subject=database.key):
         raise ModuleError(
             f"{missing[0]} after {timeout} s. Check the log of Deployment {database.namespace}/"

@@ -80,7 +80,7 @@ def update_links(module: Module, clients: Mapping[str, Client], links: Sequence[
         waiting = [] if module.check_mode else [link for link in local if not link.find_address(objects)]
         return [_explain(clients[link.context], link, objects) for link in waiting]
 
-    timeout = module.params["wait_timeout"]
+    timeout = module.spec.wait_timeout
     if missing := wait_until(find_missing, timeout, module.display):
         raise ModuleError(
             f"{'; '.join(missing)}, after {timeout} s. Add addresses to the pool, or fix the load balancer controller, "

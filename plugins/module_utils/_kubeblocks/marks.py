@@ -18,6 +18,7 @@ from .._kube.client import Client
 from .._kube.errors import ModuleError
 from .._kube.objects import object_path
 from .._module import Module
+from .._spec.shared import SharedSpec
 from .operator import (
     get_all_disabled_contexts,
     get_disabled_contexts,
@@ -88,13 +89,13 @@ def read_unavailable_contexts(client: Client, namespace: str) -> list[str]:
     return get_unavailable_contexts(read_marks(client, namespace), list_operator_deployments(client, namespace))
 
 
-def list_unmarked(params: Mapping[str, Any], control: Client) -> list[str]:
+def list_unmarked(spec: SharedSpec, control: Client) -> list[str]:
     """Return the data planes in the module option ``contexts`` that are not marked as unavailable.
 
     The marks are read from the control plane. Raises ApiError, and ModuleError if the record of marks is invalid.
     """
-    marked = read_unavailable_contexts(control, params["operator_namespace"])
-    return [context for context in Contexts(params).data if context not in marked]
+    marked = read_unavailable_contexts(control, spec.operator_namespace)
+    return [context for context in Contexts(spec).data if context not in marked]
 
 
 def connect_unmarked(module: Module) -> dict[str, Client]:
@@ -103,8 +104,8 @@ def connect_unmarked(module: Module) -> dict[str, Client]:
     The module's own context must be the control plane, from which the marks are read. Raises ApiError, and ModuleError
     if the record of marks is invalid.
     """
-    contexts = Contexts(module.params)
-    return {name: contexts.client(name) for name in list_unmarked(module.params, module.client())}
+    contexts = Contexts(module.spec)
+    return {name: contexts.client(name) for name in list_unmarked(module.spec, module.client())}
 
 
 def read_mark_state(client: Client, namespace: str, deployments: Sequence[Mapping[str, Any]]) -> dict[str, Any]:

@@ -8,35 +8,15 @@ from contextlib import suppress
 from http import HTTPStatus
 from typing import Any
 
-from .._contexts import CONTEXTS_OPTION
 from .._kube.client import Client
 from .._kube.errors import ApiError
 from .._kube.networks import is_host
 from .._kube.objects import collection_path
 from .._kube.ownership import make_selector
 from .._report import make_line
-from .credentials import CREDENTIALS_SECRET_OPTION
 from .keeper_pod import ROLE_LABEL
 from .rules.database import Database
 from .rules.members import MemberSample, MemberState, get_pod_phase, is_evicted
-
-# Options of modules that run commands in the members. Keep in sync with plugins/doc_fragments/_database.py.
-DATABASE_OPTIONS: dict[str, Any] = {
-    "contexts": CONTEXTS_OPTION,
-    "namespace": {"type": "str", "required": True},
-    "name": {"type": "str", "required": True},
-    "component": {"type": "str"},
-    "operator_namespace": {"type": "str", "default": "kb-system"},
-    "credentials_secret": CREDENTIALS_SECRET_OPTION,
-}
-# Options that identify a database. Keep in sync with plugins/doc_fragments/_members.py.
-MEMBERS_OPTIONS: dict[str, Any] = {
-    "contexts": CONTEXTS_OPTION,
-    "namespace": {"type": "str", "required": True},
-    "name": {"type": "str", "required": True},
-    "component": {"type": "str"},
-    "replicas": {"type": "int", "default": 3},
-}
 
 
 def read_members(

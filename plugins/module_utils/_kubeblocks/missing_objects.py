@@ -31,7 +31,7 @@ def find_missing_objects(
     objects, _errors = query_all(clients, lambda context: _list_objects(clients[context], database), _SECONDS)
     owners, clusters = read_owners(control, database), len({*map(database.get_context, database.pods)})
     copies, doubts = plan_copies(
-        objects, owners, clusters, module.params["accept"], has_unique_services=database.has_unique_services
+        objects, owners, clusters, module.spec.accept, has_unique_services=database.has_unique_services
     )
     if doubts.keys() & list_needed(database):
         raise ModuleError("\n".join([f"{database.key}: cannot create what its members need:", *doubts.values()]))

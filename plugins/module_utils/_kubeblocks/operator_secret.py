@@ -26,6 +26,8 @@ from .._kube.errors import ApiError, CredentialError, ModuleError
 from .._kube.objects import Change, collection_path, decode_secret, object_path
 from .._kube.parallel import query_all
 from .._module import Module
+from .._spec.installation import OperatorContextsSpec
+from .._spec.shared import ContextSpec
 from .context_record import read_record
 from .marks import get_unavailable_contexts, read_marks
 from .operator import get_operator_contexts, list_operator_deployments
@@ -130,7 +132,7 @@ def write_tokens(client: Client, namespace: str, name: str, tokens: Mapping[str,
     client.patch(f"{collection_path('v1', 'Secret', namespace)}/{name}", {"data": _encode(data)})
 
 
-def update_credentials(module: Module) -> dict[str, Any]:
+def update_credentials(module: Module[OperatorContextsSpec]) -> dict[str, Any]:
     """Give the operator's Secret the address, the CA and a valid token of each data plane.
 
     A token is replaced if it is missing, has passed half of its lifetime, or belongs to a deleted ServiceAccount. A
@@ -144,15 +146,15 @@ def update_credentials(module: Module) -> dict[str, Any]:
     return retry_conflicts(lambda: _update(module))
 
 
-def _update(module: Module) -> dict[str, Any]:
+def _update(module: Module[OperatorContextsSpec]) -> dict[str, Any]:
     """Make one attempt at ``update_credentials``, which raises ApiError if the Secret changes meanwhile."""
-    params, client = module.params, module.client()
-    contexts = Contexts(params)
-    observed = read_operator_secret(client, params["operator_namespace"], params["secret"])
+    spec, client = module.spec, module.client()
+    contexts = Contexts(spec)
+    observed = read_operator_secret(client, spec.operator_namespace, spec.secret)
     values = decode_secret(observed)
 
     own_uid = read_cluster_uid(client) if contexts.may_be_control_plane else ""
-    record = read_record(client, params["operator_namespace"]) or {}
+    record = read_record(client, spec.operator_namespace) or {}
 
     def update(context: str) -> dict[str, Any]:
         recorded, token = record.get(context, {}), values.get(token_key(context), "")
@@ -160,8 +162,8 @@ def _update(module: Module) -> dict[str, Any]:
 
     answers, problems = query_all(contexts.data, update, _DEADLINE)
     marks, deployments = (
-        read_marks(client, params["operator_namespace"]),
-        list_operator_deployments(client, params["operator_namespace"]),
+        read_marks(client, spec.operator_namespace),
+        list_operator_deployments(client, spec.operator_namespace),
     )
     # The operator does not start if an entry is missing.
     unavailable = [name for name in get_unavailable_contexts(marks, deployments) if name in problems]
@@ -173,13 +175,13 @@ def _update(module: Module) -> dict[str, Any]:
         raise ModuleError(f"cannot prepare the operator's credentials, and nothing was written:\n{lines}")
     entries = {context: answers[context] for context in contexts.data}
     in_use = [context for body in deployments for context in get_operator_contexts(body) if context not in entries]
-    secret = make_secret(params["operator_namespace"], params["secret"], entries | read_entries(values, in_use))
+    secret = make_secret(spec.operator_namespace, spec.secret, entries | read_entries(values, in_use))
     changed = not is_up_to_date(observed, secret)
     if changed and not module.check_mode:
         write_secret(client, observed, secret)
     return {
         "changed": changed,
-        "secret": params["secret"],
+        "secret": spec.secret,
         "kubeconfig_hash": hashlib.sha256(render_kubeconfig(entries).encode()).hexdigest(),
         "removed_contexts": sorted({*list_secret_contexts(decode_secret(secret)), *marks} - {*entries}),
         "tokens": [_make_token_result(context, entry) for context, entry in entries.items()],
@@ -187,9 +189,7 @@ def _update(module: Module) -> dict[str, Any]:
     }
 
 
-def create_operator_token(
-    module: Module, client: Client, entry: Mapping[str, Any], cluster_uid: str, seconds: int
-) -> str:
+def create_operator_token(module: Module, client: Client, entry: ContextSpec, cluster_uid: str, seconds: int) -> str:
     """Create a token of the operator's ServiceAccount in one data plane, and test that its API server accepts it.
 
     ``entry`` is the data plane in the option ``contexts``. ``cluster_uid`` is the UID that was recorded for it, or ""
@@ -197,9 +197,9 @@ def create_operator_token(
     """
     if cluster_uid:
         require_cluster_uid(client, cluster_uid, "create a token")
-    token = create_token(client, module.params["operator_namespace"], module.params["service_account"], seconds)
+    token = create_token(client, module.spec.operator_namespace, module.spec.service_account, seconds)
     # Proxies like Rancher's refuse all tokens but their own. With ``server``, the operator uses another address.
-    if not entry.get("server") and is_refused(client, token):
+    if not entry.server and is_refused(client, token):
         raise ModuleError(
             f"{client.context}: cannot use {client.server} for the operator: it refuses tokens of ServiceAccounts. Use "
             "a context that leads to the API server itself. In Rancher, this is the authorized cluster endpoint."
@@ -217,15 +217,20 @@ def is_refused(client: Client, token: str) -> bool:
 
 
 def _make_entry(
-    module: Module, client: Client, entry: Mapping[str, Any], token: str, own_uid: str, recorded: Mapping[str, str]
+    module: Module[OperatorContextsSpec],
+    client: Client,
+    entry: ContextSpec,
+    token: str,
+    own_uid: str,
+    recorded: Mapping[str, str],
 ) -> dict[str, Any]:
     """Return the ``server``, the ``ca`` and a valid ``token`` of one data plane, and the ``reason`` for a renewal.
 
     A new token is only created by the cluster that ``recorded`` names. In check mode, a token that would be renewed is
     "". ``own_uid`` is the UID of the control plane, in case this data plane is the same cluster.
     """
-    params = module.params
-    namespace, account = params["operator_namespace"], params["service_account"]
+    spec = module.spec
+    namespace, account = spec.operator_namespace, spec.service_account
     account_body = client.get(service_account_path(namespace, account))
     if account_body is None and not module.check_mode:
         raise ModuleError(
@@ -236,11 +241,11 @@ def _make_entry(
         parse_token_claims(token), account_body["metadata"]["uid"] if account_body else "", time.time()
     )
     if reason and not module.check_mode:
-        token = create_operator_token(module, client, entry, recorded.get("uid", ""), params["token_seconds"])
-    if entry.get("may_be_control_plane") and read_cluster_uid(client) == own_uid:
+        token = create_operator_token(module, client, entry, recorded.get("uid", ""), spec.token_seconds)
+    if entry.may_be_control_plane and read_cluster_uid(client) == own_uid:
         endpoint = read_in_cluster_endpoint(client)
     else:
-        endpoint = get_api_endpoint(client, entry.get("server") or find_recorded_server(client, recorded))
+        endpoint = get_api_endpoint(client, entry.server or find_recorded_server(client, recorded))
     return {
         **endpoint,
         "token": token if not (reason and module.check_mode) else "",

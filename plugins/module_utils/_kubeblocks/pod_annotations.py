@@ -34,7 +34,7 @@ def remove_pod_annotations(module: Module, database: Database, keys: Collection[
         return [] if is_current else [f"{control.context}: the operator has not read the change of {database.key}"]
 
     # As long as the Component has the annotations, the operator would add them to the InstanceSet again.
-    if missing := wait_until(find_missing, module.params["wait_timeout"], module.display):
+    if missing := wait_until(find_missing, module.spec.wait_timeout, module.display):
         raise ModuleError(f"{missing[0]}, so its members keep the annotations {', '.join(sorted(keys))}. Run status.")
     template = {"metadata": {"annotations": dict.fromkeys(keys)}}
     control.patch(get_owner_path(database, "InstanceSet"), {"spec": {"template": template}})

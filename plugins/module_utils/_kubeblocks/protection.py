@@ -9,6 +9,7 @@ from typing import Any
 from .._findings.finding import Finding, select_blocking
 from .._kube.errors import ModuleError
 from .._module import Module
+from .._spec.shared import DeclaredSpec
 from .clusters import cluster_path
 
 _PROTECTED = "DoNotTerminate"
@@ -40,18 +41,18 @@ def check_protection(cluster: Mapping[str, Any], policy: str) -> list[Finding]:
     ]
 
 
-def finish_deletion(module: Module, cluster: Mapping[str, Any]) -> None:
+def finish_deletion(module: Module[DeclaredSpec], cluster: Mapping[str, Any]) -> None:
     """Raise ModuleError if a Cluster is being deleted, after lifting its protection if a person has accepted that.
 
     To lift DoNotTerminate, this writes the option ``termination_policy`` to the Cluster, except in check mode. The
     operator then deletes the database. Nothing happens for a Cluster that is not being deleted.
     """
-    metadata, policy = cluster["metadata"], module.params["termination_policy"]
+    metadata, policy = cluster["metadata"], module.spec.termination_policy
     if not metadata.get("deletionTimestamp"):
         return
     key = f"{metadata['namespace']}/{metadata['name']}"
     if is_protected(cluster):
-        if policy == _PROTECTED or select_blocking(check_protection(cluster, policy), module.params["accept"]):
+        if policy == _PROTECTED or select_blocking(check_protection(cluster, policy), module.spec.accept):
             raise ModuleError(
                 f"{key}: cannot change it: somebody has deleted its Cluster, and only {_PROTECTED} keeps it running. "
                 "Kubernetes cannot take that back, so copy its data into a new database. To delete this one then, set "

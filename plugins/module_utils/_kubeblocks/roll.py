@@ -96,7 +96,7 @@ class Roll(ABC):
 
     def _await_step(self) -> Step:
         """Observe the database until the next step is not to wait, and return that step or raise ModuleError."""
-        steps, timeout = list[Step](), self.module.params["wait_timeout"]
+        steps, timeout = list[Step](), self.module.spec.wait_timeout
 
         def find_missing() -> list[str]:
             view = self.observe()

@@ -26,6 +26,7 @@ from .._kube.parallel import query_all
 from .._kube.wait import wait_until
 from .._module import Module
 from .._report import DAY, shorten_list
+from .._spec.shared import DeclaredSpec
 from .authority import Authority, create_authority, read_authority, require_usable, save_authority
 from .members import list_member_pods
 from .rules import tls as rules
@@ -232,7 +233,7 @@ class Renewal:
 
     def _list_requested(self) -> set[str]:
         """Return the names of the Services and those in the option ``tls_names``, or raise if one is invalid."""
-        more = self.module.params.get("tls_names") or []
+        more = self.module.spec.tls_names if isinstance(self.module.spec, DeclaredSpec) else []
         if invalid := [repr(name) for name in more if not is_host(name.removeprefix("*."))]:
             raise ModuleError(
                 f"{self.database.key}: cannot put {shorten_list(invalid)} into its certificate. In "
@@ -248,7 +249,7 @@ class Renewal:
         """
         found = [list_addresses(client, self.database, self.peer_port) for client in self.clients.values()]
         addresses = {certificates.normalize_name(each) for some in found for each in some}
-        is_known = authority.has_signed(self.files) or "tls_names" not in self.module.params
+        is_known = authority.has_signed(self.files) or not isinstance(self.module.spec, DeclaredSpec)
         allowed = self._list_requested() | (self._names if is_known else set())
         doubtful = sorted(each for each in addresses - allowed if not is_ip(each))
         if doubtful and not authority.is_own:
@@ -280,7 +281,7 @@ class Renewal:
             is_signer=authority.has_signed(self.files),
             is_trusted=authority.certificate in signers,
             trusts_others=(signers, self.files[TRUSTED]) != ([authority.certificate], authority.chain),
-            is_accepted=authority.risk in self.module.params["accept"],
+            is_accepted=authority.risk in self.module.spec.accept,
             is_outdated=own_days < rules.RENEWAL_DAYS or not names <= self._names or has_old_chain,
             is_expired=days <= 0,
             is_pending=bool(self.files[PENDING]) and not was_loaded,
@@ -296,7 +297,7 @@ class Renewal:
         if step != rules.ISSUE:
             files |= authority.trust(files if step == rules.TRUST else {})
         if step in (rules.ISSUE, rules.REPLACE):
-            knows_all = "tls_names" in self.module.params and not self._has_marked
+            knows_all = isinstance(self.module.spec, DeclaredSpec) and not self._has_marked
             files |= authority.issue({*names, *([] if knows_all else self._names)}, has_clients=self.has_clients)
         return files | {PENDING: rules.find_pending(step, self.files, files)}
 
@@ -309,7 +310,7 @@ class Renewal:
         pending = self.files[PENDING]
         if not self.module.check_mode:
             self.lock()
-            timeout = self.module.params["wait_timeout"]
+            timeout = self.module.spec.wait_timeout
             await_files(self.module, self.clients, self.copies, self.files, "certificates", timeout=timeout)
             if pending == rules.ALL_NEW or (pending == rules.NEW_TRUST and not self._has_marked):
                 self.load_trust(self.files, pending == rules.ALL_NEW)

@@ -189,7 +189,7 @@ def await_volume(
     The option ``wait_timeout`` limits the wait. ``subject`` begins each message, and ``cure`` is the advice in the
     error.
     """
-    if missing := wait_until(find_missing, module.params["wait_timeout"], module.display, subject=subject):
+    if missing := wait_until(find_missing, module.spec.wait_timeout, module.display, subject=subject):
         raise ModuleError(f"{subject}: cannot change a volume: {missing[0]}. {cure}, then run again.")
 
 

@@ -17,6 +17,7 @@ from .._kubeblocks.context_record import read_record
 from .._kubeblocks.rules.database import Database
 from .._module import Module
 from .._run_lock import hold_lock
+from .._spec.operations import RestoreSpec
 from .members import require_members
 from .patroni import read_reports, tell_guard
 from .rules.alone import (
@@ -36,28 +37,28 @@ _NOT_NEEDED = "has a primary and a second member, so nothing has to be restored.
 _NEXT = "Writes wait until it has a replica: run repair, with those that have lost their volumes in repair_new_volumes"
 
 
-def restore(module: Module, database: Database) -> dict[str, Any]:
+def restore(module: Module[RestoreSpec], database: Database) -> dict[str, Any]:
     """Make the last member of a PostgreSQL its primary, after a person has accepted the loss of commits.
 
     Nothing changes if two members have their data and one is the primary, or if a member goes on alone already. Returns
     the result of the module database_restore, whose ``source`` is the chosen member. Raises ModuleError if the risk is
     not accepted, or if the database has no primary in the end.
     """
-    if module.params["backup"]:
+    if module.spec.backup:
         raise ModuleError(f"{database.key}: to restore its backups, add it to the inventory, and run restore.")
-    require_members(database, module.params["give_up"], "restore_give_up")
-    clients = Contexts(module.params).clients()
+    require_members(database, module.spec.give_up, "restore_give_up")
+    clients = Contexts(module.spec).clients()
     result = _go_on(module, clients, database)
-    if module.params["give_up"] and not module.check_mode:
+    if module.spec.give_up and not module.check_mode:
         _await_given_up(module, clients, database)
     return result
 
 
-def _go_on(module: Module, clients: Mapping[str, Client], database: Database) -> dict[str, Any]:
+def _go_on(module: Module[RestoreSpec], clients: Mapping[str, Client], database: Database) -> dict[str, Any]:
     """Choose and promote the member that goes on alone, unless that is not needed, and return the result."""
     cluster = module.client().get(cluster_path(database.namespace, database.name), missing_ok=False)
     setup, reports = get_setup(cluster), read_reports(clients, database)
-    remaining = list_remaining(reports, module.params["give_up"])
+    remaining = list_remaining(reports, module.spec.give_up)
     if len(remaining) > 1:
         if not any(each.is_primary for each in reports.values()):
             raise ModuleError(
@@ -66,7 +67,7 @@ def _go_on(module: Module, clients: Mapping[str, Client], database: Database) ->
                 f"{_suggest_giving_up(reports)}"
             )
         return _make_result("", f"{database.key} {_NOT_NEEDED}")
-    last = find_lone_member(reports, module.params["give_up"])
+    last = find_lone_member(reports, module.spec.give_up)
     if last and last.is_primary:
         return _make_result("", f"{last.pod} goes on alone already. {_NEXT}")
     is_begun = bool(last and last.guard and last.timeline < (last.guard.number or 0))
@@ -87,10 +88,12 @@ def _suggest_giving_up(reports: Mapping[str, Report]) -> str:
     return f" If the logs say that PostgreSQL cannot start with the data of {' and '.join(pods)}, use restore_give_up."
 
 
-def _choose(module: Module, database: Database, reports: Mapping[str, Report], cluster: Mapping[str, Any]) -> Report:
+def _choose(
+    module: Module[RestoreSpec], database: Database, reports: Mapping[str, Report], cluster: Mapping[str, Any]
+) -> Report:
     """Return the report of the one member whose risk is accepted, or raise ModuleError that lists the risks."""
-    offers = list_offers(reports, get_setup(cluster).scope, get_used_number(cluster), module.params["give_up"])
-    accepted = [pod for pod, finding in offers.items() if finding.id in module.params["accept"]]
+    offers = list_offers(reports, get_setup(cluster).scope, get_used_number(cluster), module.spec.give_up)
+    accepted = [pod for pod, finding in offers.items() if finding.id in module.spec.accept]
     if len(accepted) == 1:
         return reports[accepted[0]]
     lines = [*map(str, offers.values())] or ["No member runs with its data. Run status."]
@@ -102,7 +105,7 @@ def _begin(module: Module, client: Client, database: Database, last: Report) -> 
 
     In this order, the control plane knows the new number before the member uses it.
     """
-    control, namespace = module.client(), module.params["operator_namespace"]
+    control, namespace = module.client(), module.spec.operator_namespace
     path, number = cluster_path(database.namespace, database.name), (last.guard and last.guard.number) or 0
     with hold_lock(module, control, namespace, []):
         recorded = (read_record(control, namespace) or {}).get(client.context, {})
@@ -128,14 +131,14 @@ def _await_promotion(module: Module, client: Client, database: Database, last: R
         )
 
 
-def _await_given_up(module: Module, clients: Mapping[str, Client], database: Database) -> None:
+def _await_given_up(module: Module[RestoreSpec], clients: Mapping[str, Client], database: Database) -> None:
     """Wait until the members that were given up, if they respond, have the vote of the new primary.
 
     Two members with an older vote could elect each other if they start. Raises ModuleError after the timeout.
     """
 
     def find_missing() -> list[str]:
-        unaware = list_unaware(read_reports(clients, database), module.params["give_up"])
+        unaware = list_unaware(read_reports(clients, database), module.spec.give_up)
         return [f"{pod} has not heard of the new primary" for pod in unaware]
 
     if missing := wait_until(find_missing, _SECONDS, module.display, subject=database.key):

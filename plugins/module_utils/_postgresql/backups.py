@@ -32,6 +32,9 @@ from .._kubeblocks.rules.cluster_object import parse_database
 from .._kubeblocks.rules.database import Database
 from .._module import Module
 from .._report import make_line, remember_secrets
+from .._spec.operations import BackupSpec
+from .._spec.postgresql import BackupSettings, PostgresqlSpec
+from .._spec.shared import DatabaseSpec
 from .patroni import read_reports
 from .rules.backups import CREDENTIALS, check_earlier_archives, get_folder, make_store_settings
 from .rules.objects import POD_SECURITY, TOOLS_VOLUME, make_rclone_container, make_store_secret, make_temporary_volume
@@ -100,7 +103,13 @@ def _make_pod(namespace: str, setup: Setup, seconds: float, *, has_volume: bool)
 
 @contextmanager
 def open_pod(
-    module: Module, client: Client, setup: Setup, settings: str, *, seconds: float = 0, has_volume: bool = False
+    module: Module[DatabaseSpec],
+    client: Client,
+    setup: Setup,
+    settings: str,
+    *,
+    seconds: float = 0,
+    has_volume: bool = False,
 ) -> Iterator[Commands]:
     """Run a temporary Pod that can use the store, and yield the ``Commands`` for it until the block ends.
 
@@ -108,7 +117,7 @@ def open_pod(
     ``seconds`` extends its lifetime for a long command. With ``has_volume``, it has a volume like that of a member.
     Raises ApiError, and ModuleError if the Pod does not start.
     """
-    namespace, patience = module.params["namespace"], module.params.get("wait_timeout", 300)
+    namespace, patience = module.spec.namespace, module.spec.wait_timeout
     if client.get(f"{collection_path('v1', 'Namespace')}/{namespace}") is None:  # in check mode, before site
         namespace = "default"
     seconds += patience + 3 * _SECONDS
@@ -125,20 +134,20 @@ def open_pod(
         ) from problem
 
 
-def read_key(backup: Mapping[str, Any]) -> str:
+def read_key(backup: BackupSettings) -> str:
     """Return the encryption key from the key file of the option ``backup``, or "" if that cannot be read.
 
     Never print the key.
     """
     try:
-        key = Path(backup["key_file"] or "").read_text().strip()
+        key = Path(backup.key_file or "").read_text().strip()
     except (OSError, ValueError):
         return ""
     remember_secrets([key])
     return key
 
 
-def read_store_settings(module: Module, database: Database, setup: Setup) -> tuple[str, list[Finding]]:
+def read_store_settings(module: Module[PostgresqlSpec], database: Database, setup: Setup) -> tuple[str, list[Finding]]:
     """Return the settings of the store for the members, and the findings that keep them from being made.
 
     The settings are JSON that is made from the module's options, the files that they name and the user's Secret in the
@@ -147,13 +156,13 @@ def read_store_settings(module: Module, database: Database, setup: Setup) -> tup
     """
     if not setup.backup_image:
         return "", []
-    backup, control = module.params["backup"], module.client()
-    namespace, _slash, name = backup["s3"]["secret"].rpartition("/")
+    backup, control = module.spec.backup, module.client()
+    namespace, _slash, name = (backup.bucket.secret or "").rpartition("/")
     key = f"{namespace or database.namespace}/{name}"
     secret = decode_secret(control.get(f"{collection_path('v1', 'Secret', namespace or database.namespace)}/{name}"))
     remember_secrets([secret.get("AWS_SECRET_ACCESS_KEY", "").strip()])
     try:
-        ca = Path(backup["s3"]["ca_cert"]).read_text() if backup["s3"]["ca_cert"] else ""
+        ca = Path(backup.bucket.ca_cert).read_text() if backup.bucket.ca_cert else ""
     except (OSError, ValueError) as problem:
         return "", [_make_finding(database.key, f"cannot read ca_cert of backup_s3: {problem}", "Correct it")]
     if not all(secret.get(each, "").strip() for each in CREDENTIALS):
@@ -178,7 +187,13 @@ def _make_finding(context: str, message: str, cure: str) -> Finding:
 
 
 def check_store(
-    module: Module, clients: Mapping[str, Client], database: Database, setup: Setup, settings: str, *, is_empty: bool
+    module: Module[PostgresqlSpec],
+    clients: Mapping[str, Client],
+    database: Database,
+    setup: Setup,
+    settings: str,
+    *,
+    is_empty: bool,
 ) -> list[Finding]:
     """Try the store from a temporary Pod in each cluster whose member does not have these settings yet.
 
@@ -186,7 +201,7 @@ def check_store(
     ``is_empty`` says that the database is about to be created without data, and then earlier archives of its name are a
     risk. Raises ApiError, and ModuleError if a Pod cannot make the attempt.
     """
-    secret, folder = make_store_secret(database, settings), get_folder(module.params["backup"], database.key)
+    secret, folder = make_store_secret(database, settings), get_folder(module.spec.backup, database.key)
     own = [name for name in database.placement if name in clients]
     untried = [name for name in own if not contains(clients[name].get(object_path(secret)), secret)]
 
@@ -201,7 +216,7 @@ def check_store(
                 return [_make_finding(context, f"a trial of the store says: {problem}", cure)]
         return check_earlier_archives(database.key, found)
 
-    answers, errors = query_all(untried, try_from, module.params["wait_timeout"] + 2 * _SECONDS)
+    answers, errors = query_all(untried, try_from, module.spec.wait_timeout + 2 * _SECONDS)
     for error in errors.values():
         raise ModuleError(f"{database.key}: cannot try its store, and nothing of it was written: {error}")
     return [finding for context in untried for finding in answers[context]]
@@ -219,7 +234,7 @@ def describe_last_commit(seconds: object) -> str:
 
 
 def back_up(
-    module: Module, cluster: Mapping[str, Any], marked: Collection[str], uids: Mapping[str, str]
+    module: Module[BackupSpec], cluster: Mapping[str, Any], marked: Collection[str], uids: Mapping[str, str]
 ) -> dict[str, Any]:
     """Let a healthy member write a base backup to the store, and test its restore if the options ask for that.
 
@@ -227,7 +242,7 @@ def back_up(
     must still have. Returns the result of the module database_backup, with ``changed`` and ``summary``. Raises
     ApiError, and ModuleError if the database has no store or no healthy member, or if the backup or its test fails.
     """
-    database, setup, contexts = parse_database(cluster, POSTGRESQL), get_setup(cluster), Contexts(module.params)
+    database, setup, contexts = parse_database(cluster, POSTGRESQL), get_setup(cluster), Contexts(module.spec)
     if not setup.backup_image:
         raise ModuleError(
             f"{database.key}: cannot back it up: it has no store. Set backup_s3 with a secret and "
@@ -247,15 +262,15 @@ def back_up(
     return {"changed": True, "summary": summary}
 
 
-def _take(module: Module, members: list[Commands], cluster: Mapping[str, Any]) -> str:
+def _take(module: Module[BackupSpec], members: list[Commands], cluster: Mapping[str, Any]) -> str:
     """Take a base backup in the first member, test it in the cluster of the second if asked, and return a summary."""
     key, first = parse_database(cluster, POSTGRESQL).key, members[0]
     try:
-        taken = first.run(backup_commands.take, seconds=module.params["timeout"])
+        taken = first.run(backup_commands.take, seconds=module.spec.timeout)
     except CommandError as problem:
         raise ModuleError(f"{key}: cannot take a backup in {first.container[1]}: {problem}. Run status.") from problem
     summary = make_line(f"{taken.get('name')} is complete, and {taken.get('expired')} have expired")
-    if not module.params["restore_test"]:
+    if not module.spec.restore_test:
         return summary
     if len(members) == 1:
         raise ModuleError(f"{key}: {summary}, but no other cluster can prove it. Run status.")
@@ -269,9 +284,9 @@ def _take(module: Module, members: list[Commands], cluster: Mapping[str, Any]) -
     return f"{summary}. It was restored and checked in {members[1].client.context}, and {last_commit}"
 
 
-def _prove(module: Module, client: Client, cluster: Mapping[str, Any]) -> str:
+def _prove(module: Module[BackupSpec], client: Client, cluster: Mapping[str, Any]) -> str:
     """Restore and check the archive in a temporary Pod, and return a phrase about its last commit."""
-    database, setup, seconds = parse_database(cluster, POSTGRESQL), get_setup(cluster), module.params["timeout"]
+    database, setup, seconds = parse_database(cluster, POSTGRESQL), get_setup(cluster), module.spec.timeout
     settings = read_present_settings(client, database)
     if not settings:
         raise CommandError(f"{client.context} lacks the Secret with the settings of the store, which site writes")

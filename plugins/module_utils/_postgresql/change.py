@@ -4,7 +4,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import asdict, dataclass, replace
 from functools import cache, partial
 from typing import Any
 
@@ -27,6 +27,9 @@ from .._kubeblocks.rules.database import Database
 from .._kubeblocks.store import OpenStore
 from .._kubeblocks.tls import read_files
 from .._module import Module, join_results
+from .._spec.etcd import ServicesSpec
+from .._spec.option import derive
+from .._spec.postgresql import PostgresqlSpec
 from .backups import check_store, read_present_settings, read_store_settings
 from .cluster import check_request, make_renewal, refuse, replace_options, update_proxy, write_objects
 from .fence import fence_replaced_clusters
@@ -78,7 +81,7 @@ _LONG_TRANSACTION = (
 class Change:
     """Check and plan the change of one existing PostgreSQL, and enlarge its volumes."""
 
-    module: Module
+    module: Module[PostgresqlSpec]
     cluster: dict[str, Any]  # The Cluster as it is before the change.
     lock: Callable[[], object]  # Takes the Lease.
     clients: Mapping[str, Client]  # By context, for the data planes that are not marked.
@@ -95,16 +98,16 @@ class Change:
         with the reasons against the change.
         """
         module, database, existing = self.module, self.database, get_setup(self.cluster)
-        setup = replace_options(existing, module.params)
+        setup = replace_options(existing, module.spec)
         if setup.backup_image:
-            setup = record_store(setup, module.params["backup"])
+            setup = record_store(setup, module.spec.backup)
         setup = record_store_change(existing, setup)
         refuse(module, check_quantities(database.name, setup), "change")  # all other checks calculate with them
         findings = check_request(module, setup) + check_store_changes(database.key, existing, setup)
-        findings += check_change(database, existing, setup, module.params["placement"])
+        findings += check_change(database, existing, setup, module.spec.placement)
         findings += check_home(database.key, setup.primary, database.placement)
-        refuse(module, findings + check_protection(self.cluster, module.params["termination_policy"]), "change")
-        if module.params["etcd"] != existing.etcd:
+        refuse(module, findings + check_protection(self.cluster, module.spec.termination_policy), "change")
+        if module.spec.etcd != existing.etcd:
             module.warn(f"{database.key}: it stays with {existing.etcd}. It cannot move to another etcd.")
         growth = plan_growth(self.clients, database, members, setup.storage)
         is_new = render(database, setup, "").definition["metadata"]["name"] != database.definition
@@ -208,7 +211,9 @@ def lock_cluster(module: Module, cluster: dict[str, Any], lock: Callable[[], obj
         raise ModuleError(f"{parse_database(cluster, POSTGRESQL).key}: another run has just changed it. Run again.")
 
 
-def change(module: Module, cluster: dict[str, Any], lock: Callable[[], object], stores: OpenStore) -> dict[str, Any]:
+def change(
+    module: Module[PostgresqlSpec], cluster: dict[str, Any], lock: Callable[[], object], stores: OpenStore
+) -> dict[str, Any]:
     """Update an existing PostgreSQL to what the module's options ask for, and return the result of the module.
 
     The certificates and links come first. Then the change is checked, and members in replaced clusters are locked out.
@@ -229,7 +234,7 @@ def change(module: Module, cluster: dict[str, Any], lock: Callable[[], object], 
     setup, growth = work.plan(members)
     setup, settings = work.plan_store(setup)
     setup = replace(setup, cluster_uids=fence_replaced_clusters(module, work.clients, cluster, lock, stores))
-    rendering = render(work.database, setup, module.params["termination_policy"])
+    rendering = render(work.database, setup, module.spec.termination_policy)
     if not (contains(cluster, rendering.cluster) or module.check_mode):
         lock()
     stored = _describe(module, work.database, describe_store_changes(get_setup(cluster), setup))
@@ -277,7 +282,7 @@ def complete(roll: SetupRoll, *, is_new: bool) -> dict[str, Any]:
     """
     module, database = roll.module, roll.database
     roll.is_new = is_new
-    copies = save_copies(module)  # now, so that a new control plane knows of a change that is half done
+    copies = save_copies(module, module.spec)  # now, so that a new control plane knows of a change that is half done
     was_helped = False
     if module.check_mode:
         roll.read()
@@ -305,7 +310,9 @@ def complete(roll: SetupRoll, *, is_new: bool) -> dict[str, Any]:
     if move_home(module, roll.clients, dict(roll.cluster), roll.members, roll.lock):
         was_helped = True
         roll.read()
-    later = [save_copies(module)] if is_new or copies["changed"] else []  # the operator adds to the Cluster
+    later = (
+        [save_copies(module, module.spec)] if is_new or copies["changed"] else []
+    )  # the operator adds to the Cluster
     return join_results(copies, *later, settings, rolled, *opened, {"changed": was_helped, "restarted": roll.replaced})
 
 
@@ -346,7 +353,7 @@ def _require_writes(roll: SetupRoll) -> None:
     obstacles = []
     # A replica that has just begun to stream has not yet confirmed the commits that have waited for it.
     if find_alarms(key, roll.members.samples):
-        seconds = min(_CONFIRM_SECONDS, roll.module.params["wait_timeout"])
+        seconds = min(_CONFIRM_SECONDS, roll.module.spec.wait_timeout)
         obstacles = wait_until(find_obstacles, seconds, roll.module.display, subject=key, back_off=True)
     if not obstacles:
         roll.await_primary("check whether it is read-only or can lose commits")
@@ -377,11 +384,11 @@ def _set_first_passwords(roll: SetupRoll) -> bool:
     return bool(missing)
 
 
-def _open_to_clients(module: Module, client: Client, database: Database) -> dict[str, Any]:
+def _open_to_clients(module: Module[PostgresqlSpec], client: Client, database: Database) -> dict[str, Any]:
     """Update the Service of one data plane for clients outside the clusters, and return a module result."""
-    params = module.params
-    of_etcd = Contexts(params)[client.context]["clients"]
-    options = {**of_etcd, "exposure": params["client_exposure"] or of_etcd["exposure"], "wait": True, "wait_sleep": 1.0}
-    local = replace(module, params={**params, **options, "context": client.context})
-    exposure = make_exposure(local.params, several=of_etcd["exposure"] == LOAD_BALANCER, has_tls=True)
+    spec = module.spec
+    of_etcd = Contexts(spec)[client.context].clients
+    services = derive(ServicesSpec, spec, context=client.context, wait=True, wait_sleep=1.0, **asdict(of_etcd))
+    local = module.with_spec(replace(services, exposure=spec.client_exposure or of_etcd.exposure))
+    exposure = make_exposure(local.spec, several=of_etcd.exposure == LOAD_BALANCER, has_tls=True)
     return apply_client_services(local, client, database, make_external_services(database, client.context, exposure))

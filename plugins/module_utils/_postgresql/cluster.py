@@ -43,6 +43,8 @@ from .._kubeblocks.rules.tls import TRUSTED, Files
 from .._kubeblocks.store import OpenStore
 from .._kubeblocks.tls import Renewal, plan_writes, read_files
 from .._module import Module, join_results
+from .._spec.postgresql import PostgresqlSpec
+from .._spec.shared import DatabaseSpec
 from .backups import check_store, open_pod, read_key, read_store_settings
 from .links import connect_members
 from .members import read_cluster_uids
@@ -65,7 +67,7 @@ from .rules.objects import Rendering, make_secret, make_store_secret, render
 from .rules.pools import check_pools
 from .rules.proxy import make_budget, make_proxy
 from .rules.settings import ETCD_PORT, POSTGRESQL
-from .rules.setup import OPTIONS, Setup, get_setup
+from .rules.setup import Setup, get_setup, select_settings
 from .rules.slots import find_refused_slots, has_logical_slots
 from .rules.tls import list_copies, list_names
 from .trial import try_in_new_pod
@@ -74,15 +76,15 @@ from .volumes import check_claims
 Steps = list[tuple[Client, Change]]
 
 
-def make_setup(params: Mapping[str, Any], etcd: Mapping[str, Any] | None, placement: Sequence[str]) -> Setup:
+def make_setup(spec: PostgresqlSpec, etcd: Mapping[str, Any] | None, placement: Sequence[str]) -> Setup:
     """Return the setup of a new PostgreSQL from the module's options.
 
     The scope is random, so that the database does not find the keys of an earlier one in the coordinator. ``etcd`` is
     the Cluster of the coordinator, whose kind of network the members use too. If it is None, the setup has no etcd
     hosts, and only serves for checks.
     """
-    scope = f"{params['name']}-{secrets.token_hex(4)}"
-    setup = _add_needs(Setup(scope, etcd_hosts=[], mesh={}, **_select_options(params)), params)
+    scope = f"{spec.name}-{secrets.token_hex(4)}"
+    setup = _add_needs(Setup(scope, etcd_hosts=[], mesh={}, **_select_options(spec)), spec)
     if etcd is None:
         return setup
     store, annotations = parse_database(etcd, "etcd"), get_member_service(etcd, "etcd").get("annotations") or {}
@@ -93,66 +95,66 @@ def make_setup(params: Mapping[str, Any], etcd: Mapping[str, Any] | None, placem
     return replace(setup, etcd_hosts=hosts, mesh=mesh, etcd_contexts=contexts)
 
 
-def _select_options(params: Mapping[str, Any]) -> dict[str, Any]:
+def _select_options(spec: PostgresqlSpec) -> dict[str, Any]:
     """Return the fields of a setup that come directly from the module's options."""
-    image = params["backup"]["image"] if is_requested(params["backup"]) else ""
-    return {name: params[name] for name in OPTIONS} | {"backup_image": image}
+    image = spec.backup.image if is_requested(spec.backup) else ""
+    return select_settings(spec) | {"backup_image": image}
 
 
-def _add_needs(setup: Setup, params: Mapping[str, Any]) -> Setup:
+def _add_needs(setup: Setup, spec: PostgresqlSpec) -> Setup:
     """Return the setup with the extensions, locales, logical slots and number of users that the inventory needs.
 
     What extensions and slots need stays if they merely leave the inventory, because they still exist then.
     """
-    databases = roles.select(params["databases"]).values()
+    databases = roles.select(spec.databases).values()
     entries = [each for database in databases for each in roles.list_extensions(database)]
     present, absent = ({str(each.get("name")) for each in entries if each["state"] == state} for state in roles.STATES)
     extensions = sorted(present | ({*setup.extensions} - absent))
     locales = sorted({each[option] for each in databases for option in ("lc_collate", "lc_ctype")} - {""})
-    is_logical = setup.is_logical or has_logical_slots(params["slots"])
-    user_count = len(roles.select(params["users"]).keys() - {*ACCOUNTS})
+    is_logical = setup.is_logical or has_logical_slots(spec.slots)
+    user_count = len(roles.select(spec.users).keys() - {*ACCOUNTS})
     return replace(setup, extensions=extensions, locales=locales, is_logical=is_logical, user_count=user_count)
 
 
-def _check_entries(params: Mapping[str, Any], setup: Setup) -> list[Finding]:
+def _check_entries(spec: PostgresqlSpec, setup: Setup) -> list[Finding]:
     """Return a refusal for each mistake in the users, SQL databases, slots and new passwords of the inventory."""
-    users, databases = params["users"], params["databases"]
+    users, databases = spec.users, spec.databases
     problems = [
         *roles.find_refused_entries(users, databases),
-        *roles.find_refused_renewals(users, params["new_passwords"]),
+        *roles.find_refused_renewals(users, spec.new_passwords),
     ]
-    problems += find_refused_slots(params["slots"], databases, setup.all_parameters)
-    return [Finding("postgresql.option", params["name"], *texts) for texts in problems]
+    problems += find_refused_slots(spec.slots, databases, setup.all_parameters)
+    return [Finding("postgresql.option", spec.name, *texts) for texts in problems]
 
 
-def check_request(module: Module, setup: Setup) -> list[Finding]:
+def check_request(module: Module[PostgresqlSpec], setup: Setup) -> list[Finding]:
     """Return the findings about the requested options that can be seen without asking any cluster.
 
     If a size or a resource is invalid, only that is returned, because the other checks calculate with them.
     """
-    name, backup = module.params["name"], module.params["backup"]
+    name, backup = module.spec.name, module.spec.backup
     if unreadable := check_quantities(name, setup):
         return unreadable
     of_backups = check_backup_options(name, backup, read_key(backup), setup) if setup.backup_image else []
-    key = f"{module.params['namespace']}/{name}"
+    key = f"{module.spec.namespace}/{name}"
     of_pools = check_pools(key, setup.pool_size, setup.user_count, setup.all_parameters)
-    of_pods = check_pod_metadata(key, module.params)
-    return check_options(name, setup) + _check_entries(module.params, setup) + of_backups + of_pools + of_pods
+    of_pods = check_pod_metadata(key, module.spec)
+    return check_options(name, setup) + _check_entries(module.spec, setup) + of_backups + of_pools + of_pods
 
 
-def refuse(module: Module, findings: Sequence[Finding], verb: str) -> None:
+def refuse(module: Module[DatabaseSpec], findings: Sequence[Finding], verb: str) -> None:
     """Raise ModuleError with all findings that block the run, if there are any.
 
     A risk does not block if its id is in the option ``accept``. ``verb`` completes the message, as in ``cannot create
     postgresql/db``.
     """
-    if blocking := select_blocking(findings, module.params["accept"]):
-        key = f"{module.params['namespace']}/{module.params['name']}"
+    if blocking := select_blocking(findings, module.spec.accept):
+        key = module.spec.key
         raise ModuleError("\n  ".join([f"cannot {verb} {key}, and nothing of it was written:", *map(str, blocking)]))
 
 
 def plan_new_cluster(
-    module: Module, etcd: Mapping[str, Any] | None, state: QuorumState | None
+    module: Module[PostgresqlSpec], etcd: Mapping[str, Any] | None, state: QuorumState | None
 ) -> tuple[Rendering, str]:
     """Check that a new PostgreSQL can be created, and return its objects and the settings of its store.
 
@@ -160,11 +162,11 @@ def plan_new_cluster(
     Pods try the store, the image and the parameters, except in check mode. The settings are empty without backups.
     Raises ModuleError with the reasons against the database.
     """
-    params, control, contexts = module.params, module.client(), Contexts(module.params)
-    placement = params["placement"] or (get_placement(etcd) if etcd else contexts.data)[:MEMBERS]
-    setup = make_setup(params, etcd, placement)
-    database = Database(params["namespace"], params["name"], POSTGRESQL, placement, MEMBERS)
-    marked = read_unavailable_contexts(control, params["operator_namespace"])
+    spec, control, contexts = module.spec, module.client(), Contexts(module.spec)
+    placement = spec.placement or (get_placement(etcd) if etcd else contexts.data)[:MEMBERS]
+    setup = make_setup(spec, etcd, placement)
+    database = Database(spec.namespace, spec.name, POSTGRESQL, placement, MEMBERS)
+    marked = read_unavailable_contexts(control, spec.operator_namespace)
     findings = check_request(module, setup) + check_placement_names(placement, contexts.data, marked, POSTGRESQL)
     findings += check_domains(placement, contexts.failure_domains) + check_etcd(setup.etcd, etcd, state, placement)
     refuse(module, findings + check_home(database.key, setup.primary, placement), "create")
@@ -174,16 +176,16 @@ def plan_new_cluster(
         message = f"an earlier database has left Pods or volumes in {', '.join(used)}"
         impact = "two primaries could come of them"
         refuse(module, [Finding("postgresql.orphans", database.key, message, impact, cure)], "create")
-    require_unused_name(params, control, render(database, setup, params["termination_policy"]).cluster)
+    require_unused_name(spec, control, render(database, setup, spec.termination_policy).cluster)
     setup = replace(setup, cluster_uids=read_cluster_uids(module, database))
     setup, settings = plan_store(module, database, setup, "create")
     if not module.check_mode:
         setup, findings = try_in_new_pod(module, contexts.client(placement[0]), database, setup)
         refuse(module, findings + check_etcd_version(setup, get_etcd_version(etcd)), "create")
-    return render(database, setup, params["termination_policy"]), settings
+    return render(database, setup, spec.termination_policy), settings
 
 
-def plan_store(module: Module, database: Database, setup: Setup, verb: str) -> tuple[Setup, str]:
+def plan_store(module: Module[PostgresqlSpec], database: Database, setup: Setup, verb: str) -> tuple[Setup, str]:
     """Check the store of a database that has no data yet, and choose the backup to restore, if any.
 
     Returns the setup with that choice, and the settings of the store, which are empty without backups. ``verb`` is for
@@ -193,27 +195,27 @@ def plan_store(module: Module, database: Database, setup: Setup, verb: str) -> t
     settings, findings = read_store_settings(module, database, setup)
     refuse(module, findings, verb)
     if settings:
-        setup = record_store(setup, module.params["backup"])
-    clients, is_empty = connect_unmarked(module), not module.params["restore"]
+        setup = record_store(setup, module.spec.backup)
+    clients, is_empty = connect_unmarked(module), not module.spec.restore
     if not is_empty:
-        with open_pod(module, Contexts(module.params).client(database.placement[0]), setup, settings) as pod:
+        with open_pod(module, Contexts(module.spec).client(database.placement[0]), setup, settings) as pod:
             setup = replace(setup, restore=choose_source(module, clients, pod))
     if settings and not module.check_mode:
         refuse(module, check_store(module, clients, database, setup, settings, is_empty=is_empty), verb)
     return setup, settings
 
 
-def create(module: Module, rendering: Rendering, settings: str, open_store: OpenStore) -> dict[str, Any]:
+def create(module: Module[DatabaseSpec], rendering: Rendering, settings: str, open_store: OpenStore) -> dict[str, Any]:
     """Write the links, certificates and other objects of a new PostgreSQL, and return a module result.
 
     The remains of an earlier database of this name are deleted first. ``settings`` are those of the store, and
     ``open_store`` opens the coordinator. This does not wait for the members. Raises ApiError and ModuleError.
     """
-    key = f"{module.params['namespace']}/{module.params['name']}"
+    key = module.spec.key
     delete_remains(module, module.client(), open_store, lambda other: other == key)
     clients = connect_unmarked(module)
     database, control = parse_database(rendering.cluster, POSTGRESQL), module.client()
-    record = extend_record(control, module.params["operator_namespace"], database, get_setup(rendering.cluster))
+    record = extend_record(control, module.spec.operator_namespace, database, get_setup(rendering.cluster))
     if not module.check_mode:  # first, so that a run that ends here leaves no load balancer behind for ever
         write_steps(plan_objects(control, [record]))
     connected = connect_members(module, clients, rendering.cluster)
@@ -253,7 +255,7 @@ def update_proxy(module: Module, client: Client, database: Database, setup: Setu
     steps = plan_objects(client, objects)
     if not module.check_mode:
         write_steps(steps)
-        await_deployment(client, objects[-1], module.params["wait_timeout"], module.display)
+        await_deployment(client, objects[-1], module.spec.wait_timeout, module.display)
     budget = _plan_budget(client, objects[-1])
     if not module.check_mode:
         write_steps(budget)
@@ -307,9 +309,9 @@ def write_objects(
     certificates, or None for those in the control plane. ``settings`` are those of the store, or empty to leave them as
     they are. ``lock`` is called before anything is written. Raises ApiError and ModuleError.
     """
-    params, control, clients = module.params, module.client(), connect_unmarked(module)
+    spec, control, clients = module.spec, module.client(), connect_unmarked(module)
     database, setup = parse_database(rendering.cluster, POSTGRESQL), get_setup(rendering.cluster)
-    store, namespace = open_store(setup.etcd), params["operator_namespace"]
+    store, namespace = open_store(setup.etcd), spec.operator_namespace
     if store is None:
         raise ModuleError(
             f"{database.key}: its etcd {setup.etcd} does not exist. Add it to the inventory, and run site."
@@ -332,9 +334,9 @@ def write_objects(
         lock()
         write_steps(steps)
         if not has_user:
-            store.add_user(read_credentials(params["credentials_secret"]), user, setup.prefix)
+            store.add_user(read_credentials(spec.credentials_secret), user, setup.prefix)
         if last:
-            wait_for_definition(module, control, database.definition, params["wait_timeout"])
+            wait_for_definition(module, control, database.definition, spec.wait_timeout)
             if observed:
                 removed = get_setup(observed).pod_annotations.keys() - setup.pod_annotations.keys()
                 remove_pod_annotations(module, database, removed)
@@ -379,6 +381,6 @@ def prepare_takeover(
     return {**cluster, "spec": rendering.cluster["spec"]}
 
 
-def replace_options(existing: Setup, params: Mapping[str, Any]) -> Setup:
+def replace_options(existing: Setup, spec: PostgresqlSpec) -> Setup:
     """Return an existing setup with the options that the module requests, except that it keeps its coordinator."""
-    return _add_needs(replace(existing, **_select_options(params) | {"etcd": existing.etcd}), params)
+    return _add_needs(replace(existing, **_select_options(spec) | {"etcd": existing.etcd}), spec)

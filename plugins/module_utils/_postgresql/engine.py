@@ -22,6 +22,7 @@ from .._kubeblocks.rules.prometheus import Source
 from .._kubeblocks.rules.quorum import quorum
 from .._kubeblocks.rules.tls import Copy
 from .._module import Module
+from .._spec.operations import RepairSpec
 from .addresses import find_closed_addresses
 from .cluster import prepare_takeover
 from .leader import Switchover
@@ -128,7 +129,7 @@ class PostgreSQL(Engine):
         """Return the Secrets with the certificate of a PostgreSQL, and with its client certificate for etcd."""
         return list_copies(cluster)
 
-    def repair(self, module: Module, database: Database) -> Result:
+    def repair(self, module: Module[RepairSpec], database: Database) -> Result:
         """Repair the broken members of a PostgreSQL, and return the result of ``database_repair``."""
         return repair(module, database)
 

@@ -19,11 +19,12 @@ from .._kubeblocks.rules.cluster_object import parse_database
 from .._kubeblocks.rules.database import Database
 from .._kubeblocks.store import OpenStore
 from .._module import Module, join_results
+from .._spec.postgresql import PostgresqlSpec
 from .backups import open_pod, read_store_settings
 from .change import complete, lock_cluster
 from .cluster import check_request, make_setup, plan_store, refuse, write_objects
 from .links import connect_members
-from .restore import await_data, get_request, list_times, read_result
+from .restore import await_data, get_request, get_restore_source, list_times, read_result
 from .roll import SetupRoll
 from .rules.backups import format_target_time, is_requested
 from .rules.objects import render
@@ -31,17 +32,17 @@ from .rules.settings import POSTGRESQL
 from .rules.setup import get_setup
 
 
-def show_times(module: Module) -> None:
+def show_times(module: Module[PostgresqlSpec]) -> None:
     """Display the spans of time to which the backups in the store can be restored.
 
     A temporary Pod lists them in the first data plane that can read the store. A data plane that cannot only causes a
     warning. Raises ModuleError if the options are refused.
     """
-    params, setup = module.params, make_setup(module.params, None, ())
+    spec, setup = module.spec, make_setup(module.spec, None, ())
     if not setup.backup_image:
         return
     refuse(module, check_request(module, setup), "restore")
-    settings, findings = read_store_settings(module, Database(params["namespace"], params["name"], POSTGRESQL), setup)
+    settings, findings = read_store_settings(module, Database(spec.namespace, spec.name, POSTGRESQL), setup)
     for finding in findings:
         module.warn(str(finding))
     for client in connect_unmarked(module).values() if settings else ():
@@ -53,20 +54,20 @@ def show_times(module: Module) -> None:
             module.warn(str(problem))
 
 
-def check_restore(module: Module, cluster: Mapping[str, Any] | None) -> None:
+def check_restore(module: Module[PostgresqlSpec], cluster: Mapping[str, Any] | None) -> None:
     """Raise ModuleError if the option ``restore``, or its absence, does not fit the state of the database.
 
     A restore needs a valid time and a store, and never overwrites a database. A database whose restore is unfinished
     cannot be changed. ``cluster`` is None if the database does not exist.
     """
-    params = module.params
-    key, unfinished = f"{params['namespace']}/{params['name']}", get_setup(cluster).restore if cluster else {}
-    if not params["restore"]:
+    spec = module.spec
+    key, unfinished = spec.key, get_setup(cluster).restore if cluster else {}
+    if not spec.restore:
         if unfinished:
             raise ModuleError(f"{key}: cannot change it: its restore is not finished. {_suggest(key, unfinished)}")
         return
     get_request(module)
-    if not is_requested(params["backup"]):
+    if not is_requested(spec.backup):
         raise ModuleError(f"{key}: cannot restore it without a store. Set backup_s3 and postgresql_backup_key_file.")
     if cluster and not unfinished:
         raise ModuleError(f"{key}: it exists, and a restore never overwrites. Set restore_name to a new name.")
@@ -81,7 +82,7 @@ def _suggest(key: str, unfinished: Mapping[str, Any]) -> str:
 
 
 def continue_restore(
-    module: Module, cluster: dict[str, Any], lock: Callable[[], object], stores: OpenStore
+    module: Module[PostgresqlSpec], cluster: dict[str, Any], lock: Callable[[], object], stores: OpenStore
 ) -> dict[str, Any]:
     """Continue the unfinished restore of an existing Cluster, and return the result of the module.
 
@@ -89,7 +90,7 @@ def continue_restore(
     an attempt with another request has begun and not failed, or if the restore fails.
     """
     database, setup = parse_database(cluster, POSTGRESQL), get_setup(cluster)
-    client = Contexts(module.params).client(database.placement[0])
+    client = Contexts(module.spec).client(database.placement[0])
     connect_members(module, connect_unmarked(module), cluster)
     if "error" in read_result(client, database, setup.restore["attempt"]):
         refuse(module, check_request(module, setup), "restore")
@@ -105,7 +106,7 @@ def continue_restore(
 
 
 def finish_restore(
-    module: Module, cluster: dict[str, Any], lock: Callable[[], object], stores: OpenStore
+    module: Module[PostgresqlSpec], cluster: dict[str, Any], lock: Callable[[], object], stores: OpenStore
 ) -> dict[str, Any]:
     """Wait until a restored PostgreSQL has its data and all members work, and remove ``restore`` from its setup.
 
@@ -113,11 +114,11 @@ def finish_restore(
     Raises ModuleError if the restore fails or takes too long.
     """
     database, setup, clients = parse_database(cluster, POSTGRESQL), get_setup(cluster), connect_unmarked(module)
-    save_copies(module)
+    save_copies(module, module.spec)
     summary = await_data(module, clients, database, setup.restore)
-    patient = replace(module, params={**module.params, "wait_timeout": module.params["restore"]["timeout"]})
+    patient = module.with_spec(replace(module.spec, wait_timeout=get_restore_source(module).timeout))
     completed = complete(SetupRoll(patient, clients, cluster, lock), is_new=True)
     finished = render(database, replace(setup, restore={}), cluster["spec"]["terminationPolicy"])
     written = write_objects(module, module.client().get(object_path(cluster)), finished, None, "", stores)
     module.display(summary)
-    return join_results(completed, written, save_copies(module), {"changed": True, "summary": summary})
+    return join_results(completed, written, save_copies(module, module.spec), {"changed": True, "summary": summary})

@@ -68,7 +68,7 @@ def move_all_home(module: Module) -> bool:
     control, is_changed = module.client(), False
     with ExitStack() as stack:
         lock = make_lock(module, stack)
-        for key, setup in read_setups(control, module.params["operator_namespace"]).items():
+        for key, setup in read_setups(control, module.spec.operator_namespace).items():
             try:
                 if cluster := setup.primary and control.get(cluster_path(*key.split("/"))):
                     clients = connect_unmarked(module)

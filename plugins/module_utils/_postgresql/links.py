@@ -35,7 +35,7 @@ def connect_members(module: Module, clients: Mapping[str, Client], cluster: Mapp
 
         The members get the same kind of load balancers as their coordinator, so this is seen before they have any.
         """
-        blocking = select_blocking(refusals, module.params["accept"])
+        blocking = select_blocking(refusals, module.spec.accept)
         if blocking and is_on_internet(INTERNAL, filter(None, (each.find_address(objects) for each in links))):
             raise ModuleError(str(blocking[0]))
 

@@ -44,7 +44,7 @@ def read_cluster_uids(module: Module, database: Database) -> dict[str, str]:
 
     Raises ApiError.
     """
-    record = read_record(module.client(), module.params["operator_namespace"]) or {}
+    record = read_record(module.client(), module.spec.operator_namespace) or {}
     return {context: record[context]["uid"] for context in database.placement if context in record}
 
 

@@ -21,6 +21,7 @@ from .._kubeblocks.rules.cluster_object import parse_database
 from .._kubeblocks.rules.database import Database
 from .._kubeblocks.rules.quorum import Member, calculate_quorum
 from .._module import Module
+from .._spec.postgresql import PlannedEtcd, PostgresqlSpec
 from .backups import check_store, read_store_settings
 from .cluster import check_request, make_setup, refuse
 from .rules.checks import check_etcd_layout, check_etcd_version, check_home, get_etcd_version, has_tls
@@ -30,31 +31,34 @@ from .trial import try_in_new_pod
 from .volumes import check_claims
 
 
-def check_new_database(module: Module, etcd_cluster: Mapping[str, Any] | None) -> None:
+def check_new_database(
+    module: Module[PostgresqlSpec], planned: PlannedEtcd, etcd_cluster: Mapping[str, Any] | None
+) -> None:
     """Raise ModuleError with the reasons for which ``site`` would refuse to create this PostgreSQL.
 
     ``etcd_cluster`` is the Cluster of the coordinator. If it is None, the etcd that the option ``preflight`` describes
     is checked. If that option allows it, temporary Pods also try the image and the store. A Pod that cannot run only
     causes a warning, unless its image is the cause.
     """
-    params, contexts, planned = module.params, Contexts(module.params), module.params["preflight"]
-    etcd = parse_database(etcd_cluster, "etcd") if etcd_cluster else _plan_etcd(params, contexts)
-    placement = params["placement"] or etcd.placement[:MEMBERS]
-    database = Database(params["namespace"], params["name"], POSTGRESQL, placement, MEMBERS)
-    setup = make_setup(params, None, placement)
+    spec = module.spec
+    contexts = Contexts(spec)
+    etcd = parse_database(etcd_cluster, "etcd") if etcd_cluster else _plan_etcd(spec, planned, contexts)
+    placement = spec.placement or etcd.placement[:MEMBERS]
+    database = Database(spec.namespace, spec.name, POSTGRESQL, placement, MEMBERS)
+    setup = make_setup(spec, None, placement)
     members = [Member(name=pod, domain=etcd.get_context(pod), voter=True, healthy=True) for pod in etcd.pods]
     state = calculate_quorum(members, (), contexts.failure_domains)
-    is_secure = has_tls(etcd_cluster) if etcd_cluster else planned["tls"]
+    is_secure = has_tls(etcd_cluster) if etcd_cluster else planned.tls
     findings = check_request(module, setup) + check_home(database.key, setup.primary, placement)
     findings += check_etcd_layout(etcd, state, placement, is_secure=is_secure)
-    if (planned["peer_exposure"], planned["peer_scope"]) == (LOAD_BALANCER, INTERNET):
+    if (planned.peer_exposure, planned.peer_scope) == (LOAD_BALANCER, INTERNET):
         findings += check_database_ports(database.key)
     settings, of_store = read_store_settings(module, database, setup)
     refuse(module, findings + of_store + check_claims(contexts.clients(), database, setup), "create")
-    if planned["in_cluster"] and not module.check_mode:
+    if planned.in_cluster and not module.check_mode:
         try:
             findings = _try_in_pods(
-                module, database, setup, settings, get_etcd_version(etcd_cluster) or planned["version"]
+                module, database, setup, settings, get_etcd_version(etcd_cluster) or planned.version
             )
         except (ApiError, ModuleError) as problem:
             if isinstance(problem.__cause__, ProbeError) and problem.__cause__.kind == "image":
@@ -64,14 +68,15 @@ def check_new_database(module: Module, etcd_cluster: Mapping[str, Any] | None) -
             refuse(module, findings, "create")
 
 
-def _plan_etcd(params: Mapping[str, Any], contexts: Contexts) -> Database:
+def _plan_etcd(spec: PostgresqlSpec, planned: PlannedEtcd, contexts: Contexts) -> Database:
     """Return the coordinator that ``site`` would create, as the option ``preflight`` describes it."""
-    planned = params["preflight"]
-    namespace, _slash, name = params["etcd"].partition("/")
-    return Database(namespace, name, "etcd", planned["placement"] or contexts.data, planned["replicas"])
+    namespace, _slash, name = spec.etcd.partition("/")
+    return Database(namespace, name, "etcd", planned.placement or contexts.data, planned.replicas)
 
 
-def _try_in_pods(module: Module, database: Database, setup: Setup, settings: str, etcd_version: str) -> list[Finding]:
+def _try_in_pods(
+    module: Module[PostgresqlSpec], database: Database, setup: Setup, settings: str, etcd_version: str
+) -> list[Finding]:
     """Try the image, the parameters and the store in temporary Pods, and return the findings.
 
     Clusters without a ready node are skipped, because no node is ready without a network, which ``site`` may have to

@@ -27,6 +27,7 @@ from .._kubeblocks.store import OpenStore
 from .._kubeblocks.tls import read_files
 from .._module import Module
 from .._run_lock import hold_lock
+from .._spec.shared import DatabaseName
 from .rules import logins
 from .rules.objects import (
     LABEL,
@@ -91,7 +92,7 @@ def delete_remains(
     database that still has a Pod or a volume. ``open_store`` opens the coordinator. Check mode only returns the names.
     Raises ApiError and ModuleError.
     """
-    namespace, contexts, deleted = module.params["operator_namespace"], Contexts(module.params), []
+    namespace, contexts, deleted = module.spec.operator_namespace, Contexts(module.spec), []
     for key in filter(is_meant, read_setups(control, namespace)):
         database = Database(key.partition("/")[0], key.partition("/")[2], POSTGRESQL)
         path = cluster_path(database.namespace, database.name)
@@ -114,12 +115,12 @@ def _delete(
 
     Its entry in the record of setups is deleted last, so that the next run continues an interrupted one.
     """
-    namespace = module.params["operator_namespace"]
+    namespace = module.spec.operator_namespace
     others = read_setups(control, namespace)
     setup = others.pop(f"{database.namespace}/{database.name}")
     if store := open_store(setup.etcd):
-        secret = module.params["credentials_secret"]
-        of_its_etcd = secret and {**secret, "namespace": setup.etcd.partition("/")[0]}
+        secret = module.spec.credentials_secret
+        of_its_etcd = secret and replace(secret, namespace=DatabaseName.parse(setup.etcd).namespace)
         store.delete_user(read_credentials(of_its_etcd), setup.scope, setup.prefix)
     record_path = object_path(logins.make_record(database, {}))
     has_logins = control.get(record_path)

@@ -19,6 +19,7 @@ from .._kubeblocks.rules.roll import RollMember
 from .._module import Module
 from .._report import format_table
 from .._run_lock import make_lock
+from .._spec.operations import RepairSpec
 from .members import require_members
 from .passwords import read_passwords, set_passwords
 from .patroni import change_volume, may_copy, run_sql
@@ -88,7 +89,7 @@ class Repair(MemberRoll):
             with stopped(self, pods):
                 for pod in pods:
                     change_volume(self.get_client(pod), self.database.namespace, pod, "use-reserve")
-            wait_until(self._find_missing_writes, self.module.params["wait_timeout"] / 5, self.module.display)
+            wait_until(self._find_missing_writes, self.module.spec.wait_timeout / 5, self.module.display)
 
     def reset_passwords(self) -> bool:
         """Give each of our roles that cannot log in its password from the Secret, and return whether any was changed.
@@ -219,13 +220,13 @@ class Repair(MemberRoll):
         self.reset_passwords()  # the primary may have been too busy to name its roles until now
 
 
-def repair(module: Module, database: Database) -> dict[str, Any]:
+def repair(module: Module[RepairSpec], database: Database) -> dict[str, Any]:
     """Repair the members of a PostgreSQL outside marked clusters, and return the result of database_repair.
 
     The result has ``changed``, the ``steps`` that were taken, the members that were ``left_out`` because of a mark, and
     a ``table`` of the members before the repair. Raises ModuleError unless all those members work in the end.
     """
-    control, named = module.client(), module.params["new_volumes"]
+    control, named = module.client(), module.spec.new_volumes
     cluster = control.get(cluster_path(database.namespace, database.name), missing_ok=False)
     clients = {name: each for name, each in connect_unmarked(module).items() if name in database.placement}
     _check_options(module, database, clients)
@@ -246,12 +247,13 @@ def repair(module: Module, database: Database) -> dict[str, Any]:
     return {"changed": bool(work.steps), "steps": work.steps, "left_out": left_out, "table": table}
 
 
-def _check_options(module: Module, database: Database, clients: Mapping[str, Client]) -> None:
+def _check_options(module: Module[RepairSpec], database: Database, clients: Mapping[str, Client]) -> None:
     """Raise ModuleError for options that are only for etcd, and for new volumes of unknown or marked members."""
-    if used := [name for name in ("marked", "compact", "cluster_id") if module.params[name]]:
+    of_etcd = {"marked": module.spec.marked, "compact": module.spec.compact, "cluster_id": module.spec.cluster_id}
+    if used := [name for name, value in of_etcd.items() if value]:
         raise ModuleError(f"{database.key}: repair_{used[0]} is only for etcd. Leave it out.")
-    require_members(database, module.params["new_volumes"], "repair_new_volumes")
-    for pod in module.params["new_volumes"]:
+    require_members(database, module.spec.new_volumes, "repair_new_volumes")
+    for pod in module.spec.new_volumes:
         if database.get_context(pod) not in clients:
             raise ModuleError(f"{pod}: cannot replace its volume, because its cluster is marked. Run failback first.")
 

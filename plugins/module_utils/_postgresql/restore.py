@@ -25,6 +25,7 @@ from .._kubeblocks.rules.cluster_object import parse_database
 from .._kubeblocks.rules.database import Database
 from .._module import Module
 from .._report import format_table, make_line
+from .._spec.postgresql import PostgresqlSpec, RestoreSource
 from .backups import CommandError, Commands, describe_last_commit
 from .patroni import read_reports, run_sql
 from .rules.backups import (
@@ -57,31 +58,31 @@ _END_SEGMENT = ["SELECT pg_walfile_name(pg_switch_wal() - 1)"]
 _ATTEMPTS = 2  # the first one may meet a failover
 
 
-def get_request(module: Module) -> dict[str, Any]:
+def get_request(module: Module[PostgresqlSpec]) -> dict[str, Any]:
     """Return what the option ``restore`` asks for, as a dictionary with ``origin``, ``scope`` and ``target``.
 
     ``origin`` is the ``namespace/name`` of the database that was backed up. ``scope`` names one archive, or is empty.
     ``target`` is a time in seconds since the epoch, or None for the end of the archive. Raises ModuleError if the time
     is invalid.
     """
-    options = module.params["restore"]
+    options = get_restore_source(module)
     try:
-        target = parse_target_time(options["target_time"]) if options["target_time"] else None
+        target = parse_target_time(options.target_time) if options.target_time else None
     except ValueError:
         raise ModuleError(
-            f"restore_target_time: {options['target_time']!r} is not a time with a zone. Write it as "
+            f"restore_target_time: {options.target_time!r} is not a time with a zone. Write it as "
             "2026-12-24T18:30:00Z or 2026-12-24T19:30:00+01:00."
         ) from None
-    scope = "" if options["backup"] == LATEST else options["backup"]
-    return {"origin": f"{module.params['namespace']}/{options['origin']}", "scope": scope, "target": target}
+    scope = "" if options.backup == LATEST else options.backup
+    return {"origin": f"{module.spec.namespace}/{options.origin}", "scope": scope, "target": target}
 
 
 def _ask_store(
-    module: Module, pod: Commands, origin: str, command: Callable[..., Any], *arguments: Any
+    module: Module[PostgresqlSpec], pod: Commands, origin: str, command: Callable[..., Any], *arguments: Any
 ) -> dict[str, Any]:
     """Run one of the guard's backup commands on the origin's folder, and return its answer or raise ModuleError."""
     try:
-        return pod.run(command, get_folder(module.params["backup"], origin), *arguments)
+        return pod.run(command, get_folder(module.spec.backup, origin), *arguments)
     except CommandError as problem:
         raise ModuleError(
             f"{origin}: cannot read its backups in {pod.client.context}: {problem}. Check backup_s3, its Secret and "
@@ -89,7 +90,7 @@ def _ask_store(
         ) from problem
 
 
-def list_times(module: Module, pod: Commands) -> list[str]:
+def list_times(module: Module[PostgresqlSpec], pod: Commands) -> list[str]:
     """Return the lines of a table with the times to which the archives of the origin's name can be restored.
 
     If the origin still exists, a last line names its archive. The list is empty if there is no archive. Raises
@@ -110,7 +111,7 @@ def _read_origin(module: Module, key: str) -> dict[str, Any] | None:
     return cluster if cluster and not get_setup(cluster).restore else None
 
 
-def choose_source(module: Module, clients: Mapping[str, Client], pod: Commands) -> dict[str, Any]:
+def choose_source(module: Module[PostgresqlSpec], clients: Mapping[str, Client], pod: Commands) -> dict[str, Any]:
     """Choose the archive and the base backup for a restore, and return them as the field ``restore`` of a setup.
 
     The keys are ``request``, ``source``, the ``accepted`` risks and a random id of this ``attempt``. Unless the request
@@ -126,7 +127,7 @@ def choose_source(module: Module, clients: Mapping[str, Client], pod: Commands) 
     awaited = _end_segment(module, clients, origin) if origin and scope == own and not module.check_mode else None
 
     def find_missing() -> list[str]:
-        arguments = (scope, request["target"], module.params["version"])
+        arguments = (scope, request["target"], module.spec.version)
         plan.clear()
         plan.update(_ask_store(module, pod, request["origin"], backup_commands.plan, *arguments))
         return [] if awaited is None else find_missing_wal(plan, awaited)
@@ -149,7 +150,7 @@ def choose_source(module: Module, clients: Mapping[str, Client], pod: Commands) 
     if module.check_mode:
         module.display(*list_times(module, pod))
     module.display(f"{request['origin']}: take the archive {get_archive_name(Source(*plan['source']).archive)}")
-    accepted = module.params["accept"]
+    accepted = module.spec.accept
     return {"request": request, "source": plan["source"], "accepted": accepted, "attempt": secrets.token_hex(4)}
 
 
@@ -213,12 +214,14 @@ def read_result(client: Client, database: Database, attempt: str) -> dict[str, A
     return {}
 
 
-def await_data(module: Module, clients: Mapping[str, Client], database: Database, restore: Mapping[str, Any]) -> str:
+def await_data(
+    module: Module[PostgresqlSpec], clients: Mapping[str, Client], database: Database, restore: Mapping[str, Any]
+) -> str:
     """Wait until a restored database has an elected primary, and return a summary of what was restored.
 
     ``restore`` is that field of its setup. Raises ModuleError if the restore fails or takes too long.
     """
-    result, seconds, first = dict[str, Any](), module.params["restore"]["timeout"], database.placement[0]
+    result, seconds, first = dict[str, Any](), get_restore_source(module).timeout, database.placement[0]
 
     def find_missing() -> list[str]:
         reports = read_reports(clients, database).values()
@@ -238,3 +241,10 @@ def await_data(module: Module, clients: Mapping[str, Client], database: Database
     reached = describe_last_commit(result.get("last_commit")) if result else "the time of its last commit is lost"
     sentences = [f"{database.key} is restored from the archive {archive}, and {reached}", describe_databases(result)]
     return ". ".join(filter(None, sentences))
+
+
+def get_restore_source(module: Module[PostgresqlSpec]) -> RestoreSource:
+    """Return from what the database is to be restored, or raise ModuleError if this run is no restore."""
+    if module.spec.restore is None:
+        raise ModuleError(f"{module.spec.key}: cannot restore it, because no backup was named. Run restore.")
+    return module.spec.restore

@@ -18,6 +18,7 @@ from .._kubeblocks.rules.cluster_object import parse_database
 from .._kubeblocks.rules.roll import RollMember, RollView
 from .._kubeblocks.volumes import Volumes, get_owner_path, is_smaller
 from .._module import Module
+from .._spec.postgresql import PostgresqlSpec
 from .leader import Switchover
 from .members import read_members
 from .patroni import change_volume, dismiss, release, send
@@ -202,8 +203,14 @@ def is_doomed(member: Member) -> bool:
 class SetupRoll(MemberRoll):
     """Give Patroni the parameters of the setup, and replace the members that need a new Pod or a restart for it."""
 
+    module: Module[PostgresqlSpec]
+
     def __init__(
-        self, module: Module, clients: Mapping[str, Client], cluster: Mapping[str, Any], lock: Callable[[], object]
+        self,
+        module: Module[PostgresqlSpec],
+        clients: Mapping[str, Client],
+        cluster: Mapping[str, Any],
+        lock: Callable[[], object],
     ) -> None:
         super().__init__(module, clients, cluster, lock)
         # A reading of the members that was just made, so that a run without changes reads them only once.

@@ -24,12 +24,13 @@ from .._kubeblocks.rules.tls import Copy, Reader
 from .._kubeblocks.store import OpenStore
 from .._kubeblocks.tls import await_files
 from .._module import Module
+from .._spec.failover import FailoverSpec
 from . import logins
 from .cluster import plan_objects
 from .members import read_cluster_uids
 from .passwords import make_password, read_passwords, replace_passwords
 from .remains import read_setups
-from .roll import MemberRoll
+from .roll import MemberRoll, SetupRoll
 from .rules.accounts import ACCOUNTS, OF_MEMBERS, OFFERED, ROLES, STEP, list_keys, make_next_passwords, offer_passwords
 from .rules.fence import list_replaced
 from .rules.logins import Logins
@@ -56,7 +57,7 @@ def _list_copies(database: Database) -> list[Copy]:
     ]
 
 
-def change_passwords(roll: MemberRoll, open_store: OpenStore) -> bool:
+def change_passwords(roll: SetupRoll, open_store: OpenStore) -> bool:
     """Give our own accounts the new passwords that the module's options set or ask to generate.
 
     An unfinished earlier change is finished too. Returns whether there was anything to change. ``open_store`` opens the
@@ -64,9 +65,9 @@ def change_passwords(roll: MemberRoll, open_store: OpenStore) -> bool:
     """
     module, database = roll.module, roll.database
     passwords = read_passwords(roll.control, roll.clients, database)
-    new = {each["name"]: each["password"] for each in module.params["users"] if each["name"] in ACCOUNTS}
+    new = {each["name"]: each["password"] for each in module.spec.users if each["name"] in ACCOUNTS}
     new = {name: password for name, password in new.items() if password}
-    new |= {name: make_password() for name in module.params["new_passwords"] if name in ACCOUNTS}
+    new |= {name: make_password() for name in module.spec.new_passwords if name in ACCOUNTS}
     if not (passwords[STEP] or offer_passwords(passwords, new)[STEP]):
         return False
     changing = [
@@ -101,7 +102,7 @@ def _finish(
     """
     while True:
         _write(roll.control, roll.clients, roll.database, passwords)
-        copies, timeout = _list_copies(roll.database), roll.module.params["wait_timeout"]
+        copies, timeout = _list_copies(roll.database), roll.module.spec.wait_timeout
         await_files(roll.module, roll.clients, copies, passwords, "passwords", timeout=timeout)
         if not passwords[STEP]:
             return passwords
@@ -129,18 +130,18 @@ def _change_servers(roll: MemberRoll, open_store: OpenStore, new: Mapping[str, s
     if of_roles := {role: new[role] for role in ROLES if new[role]}:
         replace_passwords(roll.get_client(primary.pod), roll.database, primary.pod, of_roles, is_confirmed=is_confirmed)
     if new["etcd"]:
-        admin = read_credentials(roll.module.params["credentials_secret"])
+        admin = read_credentials(roll.module.spec.credentials_secret)
         store.set_password(admin, Credentials(roll.setup.scope, new["etcd"]))
 
 
-def update_returned(module: Module, returned: Sequence[Client]) -> bool:
+def update_returned(module: Module[FailoverSpec], returned: Sequence[Client]) -> bool:
     """Give clusters that return the passwords, logins and settings of stores that they missed while marked.
 
     This is done for each PostgreSQL. A cluster that was replaced gets nothing. Returns whether the clusters had missed
     anything. Raises ApiError and ModuleError.
     """
     control, clients, is_changed = module.client(), {each.context: each for each in returned}, False
-    for key in read_setups(control, module.params["operator_namespace"]):
+    for key in read_setups(control, module.spec.operator_namespace):
         if cluster := control.get(cluster_path(*key.split("/"))):
             database = parse_database(cluster, POSTGRESQL)
             # A new cluster gets the passwords from site, when that has locked out the member in the old one.
@@ -170,7 +171,7 @@ def _update_store(module: Module, clients: Mapping[str, Client], database: Datab
     return bool(steps)
 
 
-def _update_database(module: Module, clients: Mapping[str, Client], cluster: Mapping[str, Any]) -> bool:
+def _update_database(module: Module[FailoverSpec], clients: Mapping[str, Client], cluster: Mapping[str, Any]) -> bool:
     """Copy the passwords and logins of one database to these clusters, and return whether any differed."""
     control, database = module.client(), parse_database(cluster, POSTGRESQL)
     passwords = decode_secret(control.get(object_path(make_secret(database, {}))))
@@ -183,7 +184,7 @@ def _update_database(module: Module, clients: Mapping[str, Client], cluster: Map
     if not module.check_mode:
         write_steps(writes)
         copies = _list_copies(database) if steps else []
-        await_files(module, clients, copies, passwords, "passwords", timeout=module.params["members_timeout"])
+        await_files(module, clients, copies, passwords, "passwords", timeout=module.spec.members_timeout)
     if known is not None:
         writes += _update_logins(logins.LoginSecrets(module, clients, database, bool), known)
     contexts = dict.fromkeys(client.context for client, _step in writes)

@@ -19,7 +19,7 @@ from .._module import join_results
 from .logins import LoginSecrets, plan_record, read_logins
 from .passwords import make_password, make_role_verifier
 from .patroni import run_sql, send
-from .roll import MemberRoll
+from .roll import SetupRoll
 from .rules import contents, roles, slots
 from .rules.accounts import ACCOUNTS, QUIET
 from .rules.contents import Contents, Declared
@@ -41,7 +41,7 @@ class Users:
     can hold up another. All methods raise ApiError and ModuleError if the server itself cannot be asked.
     """
 
-    roll: MemberRoll
+    roll: SetupRoll
     lines: list[str] = field(default_factory=list)  # what was done in the server
     failures: list[str] = field(default_factory=list)
     settled: dict[str, Login] = field(default_factory=dict)  # the logins whose planned database can be used now
@@ -50,12 +50,12 @@ class Users:
     @property
     def users(self) -> list[Entry]:
         """Return the entries of the users in the inventory, without those of our own accounts."""
-        return [each for each in self.roll.module.params["users"] if each["name"] not in ACCOUNTS]
+        return [each for each in self.roll.module.spec.users if each["name"] not in ACCOUNTS]
 
     @property
     def databases(self) -> list[Entry]:
         """Return the entries of the SQL databases in the inventory."""
-        return list(self.roll.module.params["databases"])
+        return list(self.roll.module.spec.databases)
 
     @cached_property
     def secrets(self) -> LoginSecrets:
@@ -155,7 +155,7 @@ class Users:
         """
         chosen = dict(recorded)
         for name, user in select(self.users).items():
-            before, is_renewed = recorded.get(name, Login("")), name in self.roll.module.params["new_passwords"]
+            before, is_renewed = recorded.get(name, Login("")), name in self.roll.module.spec.new_passwords
             earlier = get_earlier_choice(user, self.databases, before)
             database = choose_database(user, self.databases, earlier, is_new=name not in catalog.roles)
             self._report_database(user, database, before.database)
@@ -270,7 +270,7 @@ class Users:
     def _accepts_copy(self, entry: Entry, catalog: Catalog) -> bool:
         """Return whether this new database has no code of other teams, or a person has accepted that."""
         risk = contents.find_template_risk(self._make_declared(entry, catalog))
-        if risk and select_blocking([risk], self.roll.module.params["accept"]):
+        if risk and select_blocking([risk], self.roll.module.spec.accept):
             self.failures.append(str(risk))
             return False
         return True
@@ -385,7 +385,7 @@ class Users:
         """
         roll, requested = self.roll, []
         primary = self._await_primary_report()
-        for slot in roll.module.params["slots"]:
+        for slot in roll.module.spec.slots:
             if problem := next(slots.find_changed_slots([slot], primary.slots), None):
                 self._refuse(problem)
             elif slot["database"] not in failed:
@@ -422,7 +422,7 @@ class Users:
             return lines
 
         self._announce(f"drop slot {name}" for name in absent if name in self._await_primary_report().slots)
-        timeout = roll.module.params["wait_timeout"]
+        timeout = roll.module.spec.wait_timeout
         if missing := wait_until(find_missing, timeout, roll.module.display, subject=roll.database.key, pause=2):
             reasons = "; ".join(missing)
             self.failures.append(f"{roll.database.key}: {reasons}, after {timeout} s. Check its log, and run again.")
@@ -466,7 +466,7 @@ class Users:
     def _try(self, step: Step) -> str:
         """Run this step, and return why it has failed, or an empty string."""
         module = self.roll.module
-        if step.risk and select_blocking([step.risk], module.params["accept"]):
+        if step.risk and select_blocking([step.risk], module.spec.accept):
             return str(step.risk)
         self._announce([step.line])
         try:

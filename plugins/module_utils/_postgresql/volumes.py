@@ -25,6 +25,7 @@ from .._kubeblocks.rules.database import Database
 from .._kubeblocks.rules.roll import RollMember
 from .._kubeblocks.volumes import await_volume, get_capacity, get_claim_path, is_smaller
 from .._module import Module
+from .._spec.shared import DatabaseName
 from .patroni import find_own_transactions, hold, release
 from .roll import MemberRoll, is_doomed
 from .rules.changes import Member, Members, choose_earlier_reports, find_data_obstacle, is_stopped, offer_one_copy
@@ -94,7 +95,7 @@ def _require_shared_history(roll: MemberRoll, pod: str) -> None:
         return  # without a container, its volume cannot be read
     position = find_own_transactions(roll.get_client(pod), roll.database.namespace, pod, primary.report)
     risk = f"postgresql.own_wal={pod}.{position}"
-    if position and risk not in roll.module.params["accept"]:
+    if position and risk not in roll.module.spec.accept:
         evidence = "its WAL cannot be read, so it may have" if position == "unknown" else "it has"
         reason = f"{evidence} transactions that {primary.pod} lacks"
         raise ModuleError(
@@ -108,7 +109,7 @@ def _await_others(roll: MemberRoll, pod: str, find_other: Callable[[Members], st
 
     ``find_other`` returns a further obstacle, or an empty string.
     """
-    earlier, accepted = roll.read().reports, roll.module.params["accept"]
+    earlier, accepted = roll.read().reports, roll.module.spec.accept
 
     def find_missing() -> list[str]:
         nonlocal earlier
@@ -214,7 +215,7 @@ def require_claim(module: Module, client: Client, database: Database, setup: Set
     probe = ProbePod(database.namespace, setup.image, ["true"], {}, make_probe_settings(setup) | volumes)
     module.display(f"{database.key}: check that {client.context} has room for a volume of {setup.storage}")
     try:
-        run_probe(client, probe, module.params["wait_timeout"])
+        run_probe(client, probe, module.spec.wait_timeout)
     except ProbeError as problem:
         raise ModuleError(
             f"{client.context}: cannot get a volume of {setup.storage}: the Pod that asks for one does not start "
@@ -278,7 +279,7 @@ class GrowthRoll(MemberRoll):
         # A new control plane makes the Cluster from this.
         annotations = {ANNOTATION: str(self.setup)}
         self.control.patch(cluster_path(database.namespace, database.name), {"metadata": {"annotations": annotations}})
-        save_copies(module)
+        save_copies(module, DatabaseName.parse(self.database.key))
         if growth.in_place:
             self._grow_in_place(growth.in_place)
         if growth.new:

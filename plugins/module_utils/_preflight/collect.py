@@ -38,6 +38,8 @@ from .._kubeblocks.permissions import (
 from .._kubeblocks.rules.marks import is_replaced
 from .._kubeblocks.rules.operator import get_pull_secrets
 from .._kubeblocks.rules.pod_settings import make_pod_settings
+from .._spec.checks import PreflightSpec
+from .._spec.shared import ContextSpec
 from .facts import FactScope, read_control_plane, read_data_plane
 from .rules.context_facts import ContextFacts
 from .rules.networks import has_balanced_members
@@ -154,37 +156,33 @@ def find_crd_problems(source: str, facts: Mapping[str, ContextFacts]) -> list[di
     return []
 
 
-def render_all_charts(params: Mapping[str, Any]) -> dict[str, RenderedCharts]:
+def render_all_charts(spec: PreflightSpec) -> dict[str, RenderedCharts]:
     """Render the charts in the options of preflight with helm, and return them under ``control`` and ``data``.
 
     ``data`` is only there if a context has address pools, and so has load balancers to configure.
     """
-    namespaces = {"control": params["operator_namespace"]}
-    if any(context.get("pools") for context in params["contexts"]):
-        namespaces["data"] = params["load_balancer_namespace"]
-    charts = {
-        plane: [chart for chart in params["charts"] if chart.get("plane", "control") == plane] for plane in namespaces
-    }
-    supported = get_supported_helm(params["kubernetes_core_version"])
-    return {
-        plane: render_charts(params["helm_binary"], charts[plane], namespaces[plane], supported) for plane in namespaces
-    }
+    namespaces = {"control": spec.operator_namespace}
+    if any(context.pools for context in spec.contexts):
+        namespaces["data"] = spec.load_balancer_namespace
+    charts = {plane: [chart for chart in spec.charts if chart.get("plane", "control") == plane] for plane in namespaces}
+    supported = get_supported_helm(spec.kubernetes_core_version)
+    return {plane: render_charts(spec.helm_binary, charts[plane], namespaces[plane], supported) for plane in namespaces}
 
 
-def query_all_contexts(params: Mapping[str, Any], rendered: Mapping[str, RenderedCharts]) -> dict[str, ContextFacts]:
+def query_all_contexts(spec: PreflightSpec, rendered: Mapping[str, RenderedCharts]) -> dict[str, ContextFacts]:
     """Query all contexts at once, and return their facts by the name of the host, in the order of the inventory.
 
     ``rendered`` is the result of ``render_all_charts``. A context that fails or misses the deadline has an ``error`` in
     place of its facts.
     """
-    contexts = Contexts(params, by="name")
+    contexts = Contexts(spec, by="name")
 
     def query(name: str) -> ContextFacts:
         return query_context(
-            make_client_config(contexts[name], contexts.timeout), _make_questions(contexts[name], params, rendered)
+            make_client_config(contexts[name], contexts.timeout), _make_questions(contexts[name], spec, rendered)
         )
 
-    answers, problems = query_all(contexts, query, params["deadline"])
+    answers, problems = query_all(contexts, query, spec.deadline)
     with_bad_record = [contexts.control] if isinstance(problems.get(contexts.control), ModuleError) else []
     failed: dict[str, ContextFacts] = {
         name: {"error": {"kind": "record" if name in with_bad_record else "no_answer", "message": str(problem)}}
@@ -193,9 +191,7 @@ def query_all_contexts(params: Mapping[str, Any], rendered: Mapping[str, Rendere
     return {name: {**answers, **failed}[name] for name in contexts}
 
 
-def skip_marked(
-    contexts: Sequence[Mapping[str, Any]], facts_by_name: Mapping[str, ContextFacts]
-) -> dict[str, ContextFacts]:
+def skip_marked(contexts: Sequence[ContextSpec], facts_by_name: Mapping[str, ContextFacts]) -> dict[str, ContextFacts]:
     """Return the facts of all contexts, with a note ``skipped`` in place of those of each marked data plane.
 
     A context that may be the control plane's own cluster is not skipped, because it must not be marked. Neither is a
@@ -206,34 +202,30 @@ def skip_marked(
     marked, marks, record = control.get("marked", []), control.get("marks", {}), control.get("record") or {}
     replaced = [context for context in marks if record and is_replaced(marks[context], record.get(context))]
     skipped: ContextFacts = {"error": None, "uid": "", "skipped": "it is marked as unavailable"}
-    data_planes = {
-        context["name"]
-        for context in contexts
-        if context["plane"] == "data" and not context.get("may_be_control_plane")
-    }
+    data_planes = {context.name for context in contexts if context.plane == "data" and not context.may_be_control_plane}
     return {
-        context["name"]: skipped
-        if context["context"] in marked
-        and context["name"] in data_planes
-        and (context["context"] not in replaced or facts_by_name[context["name"]]["error"])
-        else facts_by_name[context["name"]]
+        context.name: skipped
+        if context.context in marked
+        and context.name in data_planes
+        and (context.context not in replaced or facts_by_name[context.name]["error"])
+        else facts_by_name[context.name]
         for context in contexts
     }
 
 
 def _make_questions(
-    context: Mapping[str, Any], params: Mapping[str, Any], rendered: Mapping[str, RenderedCharts]
+    context: ContextSpec, spec: PreflightSpec, rendered: Mapping[str, RenderedCharts]
 ) -> ContextQuestions:
     """Decide from the options of preflight which facts to read and which permissions to check in one context."""
-    namespace, manages_access = params["operator_namespace"], params["manage_access"]
-    databases = [database["namespace"] for database in params["databases"]]
-    dependents = [database["namespace"] for database in params["databases"] if database["etcd"]]
-    may_be_control_plane = bool(context.get("may_be_control_plane"))
-    scope = _make_scope(context, params, rendered["control"])
+    namespace, manages_access = spec.operator_namespace, spec.manage_access
+    databases = [database.namespace for database in spec.databases]
+    dependents = [database.namespace for database in spec.databases if database.etcd]
+    may_be_control_plane = bool(context.may_be_control_plane)
+    scope = _make_scope(context, spec, rendered["control"])
 
     def on_control_plane() -> list[Permission]:
         needed = get_control_plane_permissions(namespace, databases, scope.line)
-        needed += _get_mesh_permissions(context, params) + get_dependent_permissions(dependents, in_data_plane=False)
+        needed += _get_mesh_permissions(context, spec) + get_dependent_permissions(dependents, in_data_plane=False)
         return deduplicate(needed + get_chart_permissions(rendered["control"].objects(), namespace))
 
     def on_data_plane() -> list[Permission]:
@@ -244,59 +236,59 @@ def _make_questions(
             may_be_control_plane=may_be_control_plane,
             line=scope.line,
         )
-        needed += _get_mesh_permissions(context, params) + get_dependent_permissions(dependents, in_data_plane=True)
-        for each in params["databases"]:
-            if each["replicas"] > len(each["placement"] or Contexts(params).data):
-                needed += get_budget_permissions([each["namespace"]])
-        needed += get_storage_class_permissions() if context.get("storage_classes") else []
-        if dependents and has_balanced_members(params["databases"]):
+        needed += _get_mesh_permissions(context, spec) + get_dependent_permissions(dependents, in_data_plane=True)
+        for each in spec.databases:
+            if each.replicas > len(each.placement or Contexts(spec).data):
+                needed += get_budget_permissions([each.namespace])
+        needed += get_storage_class_permissions() if context.storage_classes else []
+        if dependents and has_balanced_members(spec.databases):
             needed += get_link_permissions(databases)
-        if _has_load_balancers(context, params):
+        if _has_load_balancers(context, spec):
             needed += get_load_balancer_check_permissions()
-        if not context.get("pools"):
+        if not context.pools:
             return deduplicate(needed)
         return deduplicate(
-            needed + get_load_balancer_permissions(rendered["data"].objects(), params["load_balancer_namespace"])
+            needed + get_load_balancer_permissions(rendered["data"].objects(), spec.load_balancer_namespace)
         )
 
-    if context["plane"] == "control":
+    if context.plane == "control":
         return ContextQuestions("control", on_control_plane, scope)
-    account = "" if manages_access else params["service_account"]
-    return ContextQuestions("data", on_data_plane, scope, account, context.get("server") or "", may_be_control_plane)
+    account = "" if manages_access else spec.service_account
+    return ContextQuestions("data", on_data_plane, scope, account, context.server or "", may_be_control_plane)
 
 
-def _make_scope(context: Mapping[str, Any], params: Mapping[str, Any], charts: RenderedCharts) -> FactScope:
+def _make_scope(context: ContextSpec, spec: PreflightSpec, charts: RenderedCharts) -> FactScope:
     """Decide from the options of preflight which facts to read in one context."""
-    of_operator = get_pull_secrets(params["operator_values"]) if context["plane"] == "control" else []
+    of_operator = get_pull_secrets(spec.operator_values) if context.plane == "control" else []
     has_cilium = bool(make_mesh_config(context).id) and is_managed(context)
     installed = {
-        params["load_balancer_namespace"]: context.get("pools"),
-        NAMESPACE: has_cilium and params["pull_secrets"],
+        spec.load_balancer_namespace: context.pools,
+        NAMESPACE: has_cilium and spec.pull_secrets,
     }
     return FactScope(
-        params["operator_namespace"],
-        params["secret"],
-        params["databases"],
-        release=params["operator_release"],
-        pull_secrets=of_operator or params["pull_secrets"],
-        crd_content=crds_belong_on_data_planes(params["kubeblocks_version"]),
-        load_balancers=_has_load_balancers(context, params),
+        spec.operator_namespace,
+        spec.secret,
+        spec.databases,
+        release=spec.operator_release,
+        pull_secrets=of_operator or spec.pull_secrets,
+        crd_content=crds_belong_on_data_planes(spec.kubeblocks_version),
+        load_balancers=_has_load_balancers(context, spec),
         charts=charts,
-        member_image=params["round_trip_image"] or FactScope.member_image,
-        pod_settings=make_pod_settings(params),
+        member_image=spec.round_trip_image or FactScope.member_image,
+        pod_settings=make_pod_settings(spec),
         chart_namespaces=[name for name, is_used in installed.items() if is_used],
-        line=find_line(params["kubeblocks_version"]),
+        line=find_line(spec.kubeblocks_version),
     )
 
 
-def _has_load_balancers(context: Mapping[str, Any], params: Mapping[str, Any]) -> bool:
+def _has_load_balancers(context: ContextSpec, spec: PreflightSpec) -> bool:
     """Return whether a context has address pools, or needs load balancers for clients or for members."""
-    is_for_clients = (context.get("clients") or {}).get("exposure") == LOAD_BALANCER
-    return bool(context.get("pools")) or is_for_clients or has_balanced_members(params["databases"])
+    is_for_clients = context.clients.exposure == LOAD_BALANCER
+    return bool(context.pools) or is_for_clients or has_balanced_members(spec.databases)
 
 
-def _get_mesh_permissions(context: Mapping[str, Any], params: Mapping[str, Any]) -> list[Permission]:
+def _get_mesh_permissions(context: ContextSpec, spec: PreflightSpec) -> list[Permission]:
     """Return the permissions that a context needs for the mesh, or none if it is not part of the mesh."""
     if not make_mesh_config(context).id:
         return []
-    return get_mesh_permissions(NAMESPACE, manage=is_managed(context), with_job=params["mesh_certificates"] == CERTGEN)
+    return get_mesh_permissions(NAMESPACE, manage=is_managed(context), with_job=spec.mesh_certificates == CERTGEN)

@@ -42,6 +42,7 @@ from .._run_lock import (
     get_named_releases,
     read_lease,
 )
+from .._spec.checks import PlannedDatabase
 from .pods import (
     find_missing_priority_class,
     list_assigned_namespaces,
@@ -66,7 +67,7 @@ class FactScope:
 
     namespace: str  # the operator's namespace
     secret: str  # the Secret with the operator's kubeconfig and tokens
-    databases: Sequence[Mapping[str, str]]  # the entries of the option databases, each with namespace and name
+    databases: Sequence[PlannedDatabase]  # the entries of the option databases, each with namespace and name
     release: str  # the operator's Helm release
     pull_secrets: Sequence[str]  # the names of the imagePullSecrets that this cluster needs
     crd_content: bool = False  # whether the content of the CRDs is compared, and not only their names
@@ -106,7 +107,7 @@ def read_data_plane(client: Client, scope: FactScope) -> dict[str, Any]:
 
 def _read_pods(client: Client, scope: FactScope) -> dict[str, Any]:
     """Read whether a data plane accepts the Pods of the databases, and has their pull Secrets and PriorityClass."""
-    namespaces = [scope.namespace, *(database["namespace"] for database in scope.databases)]
+    namespaces = [scope.namespace, *(database.namespace for database in scope.databases)]
     return {
         "pods": [read_member_pods(client, each, scope.member_image, scope.pod_settings) for each in scope.databases],
         "missing_secrets": list_missing_secrets(client, [*namespaces, *scope.chart_namespaces], scope.pull_secrets),
@@ -214,9 +215,9 @@ def _read_credentials(secret: Mapping[str, Any] | None) -> dict[str, Any]:
     return {"tokens": get_token_lifetimes(values), "kubeconfig": values.get("kubeconfig", "")}
 
 
-def get_database_key(database: Mapping[str, str]) -> str:
+def get_database_key(database: PlannedDatabase) -> str:
     """Return the name that a database has in facts and findings: ``namespace/name``, such as ``postgresql/db``."""
-    return f"{database['namespace']}/{database['name']}"
+    return f"{database.namespace}/{database.name}"
 
 
 def _read_namespace_phases(client: Client, scope: FactScope, known_namespaces: Mapping[str, Any]) -> dict[str, str]:
@@ -224,7 +225,7 @@ def _read_namespace_phases(client: Client, scope: FactScope, known_namespaces: M
 
     The Namespace objects in ``known_namespaces`` are not read again.
     """
-    names = sorted({scope.namespace, *(database["namespace"] for database in scope.databases)})
+    names = sorted({scope.namespace, *(database.namespace for database in scope.databases)})
     namespaces = {
         name: known_namespaces[name] if name in known_namespaces else client.get(f"/api/v1/namespaces/{name}")
         for name in names
@@ -238,12 +239,12 @@ def _read_pod_role(client: Client) -> list[Any] | None:
     return None if role is None else role.get("rules") or []
 
 
-def _read_cluster(client: Client, database: Mapping[str, str]) -> dict[str, Any] | None:
+def _read_cluster(client: Client, database: PlannedDatabase) -> dict[str, Any] | None:
     """Read the Cluster of a database and return a summary, or None if the Cluster does not exist.
 
     The summary has ``placement``, and by component ``replicas`` and ``instance_api`` (whether that API is enabled).
     """
-    cluster = client.get(cluster_path(database["namespace"], database["name"]))
+    cluster = client.get(cluster_path(database.namespace, database.name))
     if cluster is None:
         return None
     placement = cluster["metadata"].get("annotations", {}).get(PLACEMENT_ANNOTATION, "")
@@ -255,10 +256,10 @@ def _read_cluster(client: Client, database: Mapping[str, str]) -> dict[str, Any]
     }
 
 
-def _list_labelled_objects(client: Client, database: Mapping[str, str]) -> list[str]:
+def _list_labelled_objects(client: Client, database: PlannedDatabase) -> list[str]:
     """List the Pods, PersistentVolumeClaims and Services with the labels of a database, such as ``Pod etcd-0``."""
-    labels = f"app.kubernetes.io/managed-by=kubeblocks,app.kubernetes.io/instance={database['name']}"
-    root = f"/api/v1/namespaces/{database['namespace']}"
+    labels = f"app.kubernetes.io/managed-by=kubeblocks,app.kubernetes.io/instance={database.name}"
+    root = f"/api/v1/namespaces/{database.namespace}"
     return [
         f"{kind} {item['metadata']['name']}"
         for kind, plural in (("Pod", "pods"), ("claim", "persistentvolumeclaims"), ("Service", "services"))

@@ -36,6 +36,7 @@ from .._kubeblocks.rules.context_record import get_operator_endpoints
 from .._kubeblocks.rules.members import get_pod_phase
 from .._kubeblocks.rules.operator import render_kubeconfig
 from .._kubeblocks.rules.pod_settings import PodSettings, adapt_pod_settings, make_settings_from_values
+from .._spec.checks import PlannedDatabase, PreflightSpec
 from .rules import in_cluster as rules
 from .rules.context_facts import ContextFacts
 
@@ -53,11 +54,11 @@ class ProbeSettings:
     round_trip_image: str  # an image with Bash, for the probes in the data planes
     pod_settings: Mapping[str, Any]
     may_make_pods: bool  # false in check mode
-    databases: Sequence[Mapping[str, str]]  # namespace and name of each database whose members can replace a probe
+    databases: Sequence[PlannedDatabase]  # namespace and name of each database whose members can replace a probe
 
 
 def query_from_inside(
-    params: Mapping[str, Any],
+    spec: PreflightSpec,
     facts: Mapping[str, ContextFacts],
     findings: Sequence[Finding],
     *,
@@ -72,7 +73,7 @@ def query_from_inside(
     Temporary Jobs are created if ``may_make_pods`` is true. Nothing is tested if the record of contexts could not be
     read, or if the ``findings`` so far doubt the identity of a cluster.
     """
-    contexts = Contexts(params, by="name")
+    contexts = Contexts(spec, by="name")
     available = {name: entry for name, entry in contexts.items() if facts[name].get("api_endpoint")}
     recorded = any("record" in context_facts for context_facts in facts.values())
     current_kubeconfig = next(
@@ -81,9 +82,9 @@ def query_from_inside(
     running = next(
         (context_facts["operator_pod"] for context_facts in facts.values() if "operator_pod" in context_facts), {}
     )
-    operator = running | make_settings_from_values(params["operator_values"])  # as it will be after this run
+    operator = running | make_settings_from_values(spec.operator_values)  # as it will be after this run
     endpoints = get_operator_endpoints(contexts, facts)
-    if not rules.is_needed(params["in_cluster"], render_kubeconfig(endpoints), current_kubeconfig):
+    if not rules.is_needed(spec.in_cluster, render_kubeconfig(endpoints), current_kubeconfig):
         return {}
     if not recorded or any(finding.id.startswith("identity.") for finding in findings):
         return {
@@ -95,18 +96,18 @@ def query_from_inside(
         if reason := _find_obstacle(facts[name]):
             return {"method": "not_checked", "reason": reason}
         client = contexts.client(name)
-        pod_settings = adapt_pod_settings(operator, params, in_control_plane=name == contexts.control)
-        settings = _make_settings(params, facts[name], pod_settings, may_make_pods=may_make_pods)
+        pod_settings = adapt_pod_settings(operator, spec, in_control_plane=name == contexts.control)
+        settings = _make_settings(spec, facts[name], pod_settings, may_make_pods=may_make_pods)
         if name == contexts.control:
             return _query_control_plane(client, settings, endpoints)
         others = {
-            other["context"]: facts[key]["api_endpoint"]["server"]
+            other.context: facts[key]["api_endpoint"]["server"]
             for key, other in available.items()
-            if other["plane"] == "data" and key != name
+            if other.plane == "data" and key != name
         }
         return _query_data_plane(client, settings, others)
 
-    answers, problems = query_all(available, query, _SECONDS + 2 * params["request_timeout"])
+    answers, problems = query_all(available, query, _SECONDS + 2 * spec.request_timeout)
     return {name: answers.get(name) or _make_failure("", str(problems[name])) for name in available}
 
 
@@ -123,18 +124,18 @@ def _find_obstacle(facts: ContextFacts) -> str:
 
 
 def _make_settings(
-    params: Mapping[str, Any], facts: ContextFacts, pod_settings: PodSettings, *, may_make_pods: bool
+    spec: PreflightSpec, facts: ContextFacts, pod_settings: PodSettings, *, may_make_pods: bool
 ) -> ProbeSettings:
     """Return the settings of the probes in one context, in the operator's namespace or else in ``default``."""
-    operator_namespace = params["operator_namespace"]
+    operator_namespace = spec.operator_namespace
     exists = facts.get("namespaces", {}).get(operator_namespace) == "Active"  # it is missing before the first run
     return ProbeSettings(
         namespace=operator_namespace if exists else "default",
-        image=params["probe_image"],
-        round_trip_image=params["round_trip_image"],
+        image=spec.probe_image,
+        round_trip_image=spec.round_trip_image,
         pod_settings=pod_settings,
         may_make_pods=may_make_pods,
-        databases=params["databases"],
+        databases=spec.databases,
     )
 
 
@@ -200,10 +201,10 @@ def _run_probe(client: Client, settings: ProbeSettings, probe: ProbePod) -> dict
         return _make_failure(probe.image, str(problem), problem.kind)
 
 
-def _find_member(client: Client, databases: Sequence[Mapping[str, str]]) -> tuple[str, str] | None:
+def _find_member(client: Client, databases: Sequence[PlannedDatabase]) -> tuple[str, str] | None:
     """Return the namespace and the name of a running Pod of an etcd among these databases, or None."""
     for database in databases:
-        for pod in list_member_pods(client, database["namespace"], database["name"], _CONTAINER):
+        for pod in list_member_pods(client, database.namespace, database.name, _CONTAINER):
             if get_pod_phase(pod, _CONTAINER) == "Running":
-                return database["namespace"], pod["metadata"]["name"]
+                return database.namespace, pod["metadata"]["name"]
     return None

@@ -20,6 +20,7 @@ from .._kube.probe_pod import ProbePod, make_probe_template
 from .._kube.rbac import Permission
 from .._kubeblocks.rules import keepers
 from .._kubeblocks.rules.database import Database
+from .._spec.checks import PlannedDatabase
 from .rules.pods import KEEPERS, OPERATOR, PROXIES, TEMPORARY, is_refusal
 from .rules.scheduling import OPENSHIFT_RULE
 
@@ -57,7 +58,7 @@ def read_operator_pods(
 
 
 def read_member_pods(
-    client: Client, database: Mapping[str, Any], image: str, settings: Mapping[str, Any]
+    client: Client, database: PlannedDatabase, image: str, settings: Mapping[str, Any]
 ) -> dict[str, Any]:
     """Try each kind of Pod of one database in a dry run, and return the facts that the checks of Pods need.
 
@@ -68,22 +69,22 @@ def read_member_pods(
     words, or "") describe a member. ``others`` has ``kind``, ``labels``, ``specs`` and ``refusal`` for the proxies, the
     keepers and the temporary Pods. Raises ApiError.
     """
-    engine = next(each for each in ENGINES if each.name == database["engine"])
-    namespace, labels = database["namespace"], Database(database["namespace"], database["name"], engine.name).labels
-    member = make_template(engine.make_pod_spec(image, database["resources"]), settings, {"labels": labels})
-    proxies = engine.make_proxy_templates(database["name"], image, database.get("proxy_resources", {}))
+    engine = next(each for each in ENGINES if each.name == database.engine)
+    namespace, labels = database.namespace, Database(database.namespace, database.name, engine.name).labels
+    member = make_template(engine.make_pod_spec(image, database.resources), settings, {"labels": labels})
+    proxies = engine.make_proxy_templates(database.name, image, database.proxy_resources)
     proxies = [make_template(each["spec"], settings, each["metadata"]) for each in proxies]
-    if proxies and database.get("metrics"):  # an exporter is like one container of a proxy
+    if proxies and database.metrics:  # an exporter is like one container of a proxy
         spec = proxies[0]["spec"]
         proxies.append(proxies[0] | {"spec": spec | {"containers": spec["containers"][:1]}})
-    keeper = make_template(keepers.make_pod_spec(image), settings, {"labels": {keepers.KEEPER_LABEL: database["name"]}})
+    keeper = make_template(keepers.make_pod_spec(image), settings, {"labels": {keepers.KEEPER_LABEL: database.name}})
     others = {
         PROXIES: proxies,
         KEEPERS: [keeper],
         TEMPORARY: [make_probe_template(ProbePod(namespace, image, [], {}, settings))],
     }
     return {
-        "owner": f"{namespace}/{database['name']}",
+        "owner": f"{namespace}/{database.name}",
         "engine": engine.name,
         "ports": {port["name"]: port["containerPort"] for port in member["spec"]["containers"][0].get("ports", [])},
         "proxy_ports": {direction: [*ports] for direction, ports in engine.proxy_ports.items()},

@@ -36,6 +36,8 @@ from .._kubeblocks.rules.members import MemberSample, discount_strays, select_me
 from .._kubeblocks.tls import read_expiry
 from .._kubeblocks.tokens import get_token_lifetimes, read_seconds_since_renewal
 from .._postgresql.links import read_links
+from .._spec.checks import StatusSpec
+from .._spec.shared import DatabaseName, DatabaseSpec, SharedSpec
 from .rules.findings import ContextState, DatabaseStatus, States, get_control_plane
 
 _ELECTION_SECONDS = 3.0
@@ -59,8 +61,8 @@ class Observation:
 class Connections(Contexts):
     """Give access to the contexts with cached clients, so that all databases share the connections to a cluster."""
 
-    def __init__(self, params: Mapping[str, Any]) -> None:
-        super().__init__(params)
+    def __init__(self, spec: SharedSpec) -> None:
+        super().__init__(spec)
         self._connect = cache(super().client)
 
     def client(self, key: str, timeout: float | None = None) -> Client:
@@ -68,25 +70,25 @@ class Connections(Contexts):
         return self._connect(key, timeout)
 
 
-def observe(contexts: Connections, params: Mapping[str, Any]) -> Observation:
+def observe(contexts: Connections, spec: StatusSpec) -> Observation:
     """Query all clusters in parallel for the databases that the options name, and for those that belong to them.
 
     Everything is read a second time if a database cannot write, or if further databases turn up, such as the
     coordinator of a PostgreSQL. A cluster that does not respond raises no error, and has an ``error`` in its state.
     """
-    keys = list(dict.fromkeys([f"{params['namespace']}/{params['name']}", *params["others"]]))
-    found = _observe_once(contexts, params, keys, _EXEC_SECONDS)
+    keys = list(dict.fromkeys([spec.key, *spec.others]))
+    found = _observe_once(contexts, spec, keys, _EXEC_SECONDS)
     undeclared = sorted({*get_control_plane(found.states).get("databases", ())} - {*keys})
     further = sorted({*undeclared, *(each.coordinator for each in found.statuses)} - {"", *keys})
     if further or any(each.samples and not each.can_write for each in found.statuses):
         if not further:
             time.sleep(_ELECTION_SECONDS)  # a short election must not cause an alarm
-        patience = 0.8 * params["request_timeout"] if any(each.is_unknown for each in found.statuses) else 0
-        found = _observe_once(contexts, params, [*keys, *further], max(_EXEC_SECONDS, patience))
+        patience = 0.8 * spec.request_timeout if any(each.is_unknown for each in found.statuses) else 0
+        found = _observe_once(contexts, spec, [*keys, *further], max(_EXEC_SECONDS, patience))
     links: Mapping[str, Sequence[Link]] = {}
     if any(each.coordinator for each in found.statuses):
         with suppress(ApiError):  # the credential may not read them
-            links = read_links(contexts.client(contexts.control), params["operator_namespace"])
+            links = read_links(contexts.client(contexts.control), spec.operator_namespace)
     statuses = _map_parallel(partial(_inspect, contexts, found, links), found.statuses)
     return replace(found, statuses=statuses, undeclared=undeclared)
 
@@ -99,7 +101,7 @@ def _map_parallel(function: Callable[[Item], Result], items: Sequence[Item]) -> 
         return list(pool.map(function, items))
 
 
-def _observe_once(contexts: Contexts, params: Mapping[str, Any], keys: Sequence[str], seconds: float) -> Observation:
+def _observe_once(contexts: Contexts, spec: StatusSpec, keys: Sequence[str], seconds: float) -> Observation:
     """Query all clusters once for the databases ``keys``. A member must answer within ``seconds``."""
 
     def query(context: str) -> tuple[ContextState, Mapping[str, Any]]:
@@ -107,13 +109,13 @@ def _observe_once(contexts: Contexts, params: Mapping[str, Any], keys: Sequence[
         client = contexts.client(context)
         read_version(client)  # so that a dead cluster costs one timeout, and not one for each database
         state: ContextState = {"error": ""}
-        if contexts[context]["plane"] == "control":
+        if contexts[context].plane == "control":
             found = _map_parallel(lambda key: client.get(cluster_path(*key.split("/"))), keys)
-            return state | _read_operator(client, params), dict(zip(keys, found, strict=True))
-        members = _map_parallel(lambda key: _read_members(client, _select(params, key), seconds), keys)
+            return state | _read_operator(client, spec), dict(zip(keys, found, strict=True))
+        members = _map_parallel(lambda key: _read_members(client, _select(spec, key), seconds), keys)
         return state, dict(zip(keys, members, strict=True))
 
-    answers, problems = query_all(contexts, query, params["request_timeout"] * (3 + 3 * len(keys)))
+    answers, problems = query_all(contexts, query, spec.request_timeout * (3 + 3 * len(keys)))
     states: dict[str, ContextState] = {}
     for context, entry in contexts.items():
         if context in answers:
@@ -123,14 +125,14 @@ def _observe_once(contexts: Contexts, params: Mapping[str, Any], keys: Sequence[
                 "error": get_reason(problems[context]),
                 "is_denied": is_access_problem(problems[context]),
             }
-        states[context]["plane"] = entry["plane"]
+        states[context]["plane"] = entry.plane
     control = get_control_plane(states)
     clusters = {key: body for key, body in answers[contexts.control][1].items() if body} if control else {}
     unreachable = [context for context in contexts.data if states[context]["error"]]
     statuses = []
     for key in keys:
         found = [answers[context][1][key] for context in contexts.data if context in answers]
-        status = _make_status(_select(params, key), clusters.get(key), found)
+        status = _make_status(_select(spec, key), clusters.get(key), found)
         phase = get_cluster_phase(clusters.get(key)) if control else ""
         statuses.append(
             replace(status, phase=phase, marked=control.get("marked_contexts", []), unreachable=unreachable)
@@ -138,19 +140,12 @@ def _observe_once(contexts: Contexts, params: Mapping[str, Any], keys: Sequence[
     return Observation(states, statuses, clusters)
 
 
-def _select(params: Mapping[str, Any], key: str) -> dict[str, Any]:
-    """Return the options ``namespace``, ``name`` and ``component`` for the database ``key``.
-
-    The task's ``component`` only applies to the database that the task itself names.
-    """
-    namespace, _slash, name = key.partition("/")
-    is_first = (namespace, name) == (params["namespace"], params["name"])
-    return {"namespace": namespace, "name": name, "component": params["component"] if is_first else ""}
+def _select(spec: DatabaseSpec, key: str) -> DatabaseName:
+    """Return the name of the database ``key``. The task's ``component`` only applies to the database that it names."""
+    return spec if key == spec.key else DatabaseName.parse(key)
 
 
-def _make_status(
-    names: Mapping[str, Any], cluster: Mapping[str, Any] | None, found: Sequence[Samples]
-) -> DatabaseStatus:
+def _make_status(names: DatabaseName, cluster: Mapping[str, Any] | None, found: Sequence[Samples]) -> DatabaseStatus:
     """Return the status of one database from its Cluster and from the samples of its Pods in each data plane.
 
     The engine is that of the Cluster, or without a Cluster the engine with the most Pods.
@@ -164,14 +159,14 @@ def _make_status(
     return DatabaseStatus(database, engine, members, "", coordinator=coordinator, findings=others)
 
 
-def _read_members(client: Client, names: Mapping[str, Any], seconds: float) -> Samples:
+def _read_members(client: Client, names: DatabaseName, seconds: float) -> Samples:
     """Query the Pods of one database in a data plane, and return their samples by the engine that their labels fit.
 
     A member must answer within ``seconds``. The sample of a member of etcd with an error also gets the space on its
     volume.
     """
-    namespace = names["namespace"]
-    pods = client.list(f"/api/v1/namespaces/{namespace}/pods", labels=f"app.kubernetes.io/instance={names['name']}")
+    namespace = names.namespace
+    pods = client.list(f"/api/v1/namespaces/{namespace}/pods", labels=f"app.kubernetes.io/instance={names.name}")
     pods = [pod for pod in pods if is_host(pod["metadata"]["name"])]  # names become parts of commands
 
     def read(engine: Engine, pod: Mapping[str, Any]) -> MemberSample:
@@ -216,19 +211,19 @@ def _inspect(
     return replace(status, findings=findings)
 
 
-def _read_operator(client: Client, params: Mapping[str, Any]) -> ContextState:
+def _read_operator(client: Client, spec: StatusSpec) -> ContextState:
     """Return what the control plane knows about the operator, the marks, the tokens, backups and restores."""
-    namespace = params["operator_namespace"]
-    deployments = list_operator_deployments(client, namespace, params["operator_release"])
+    namespace = spec.operator_namespace
+    deployments = list_operator_deployments(client, namespace, spec.operator_release)
     marks = read_mark_state(client, namespace, deployments)
     return {
         "marked_contexts": marks["marked"],
         "marks": marks["marks"],
         "disabled_contexts": marks["disabled_contexts"],
         "operator_contexts": marks["operator_contexts"],
-        **_read_tokens(client, params),
+        **_read_tokens(client, spec),
         "operator_ready": bool(deployments) and all(body["status"].get("readyReplicas") for body in deployments),
-        "databases": _list_keys(client) if params["everything"] else [],
+        "databases": _list_keys(client) if spec.everything else [],
         "backups": describe_last_backups(client, namespace),
         "unfinished_restores": describe_unfinished(client, namespace),
     }
@@ -239,16 +234,16 @@ def _list_keys(client: Client) -> list[str]:
     return [each.key for each in list_databases(client).supported if each.component == get_engine(each.definition).name]
 
 
-def _read_tokens(client: Client, params: Mapping[str, Any]) -> ContextState:
+def _read_tokens(client: Client, spec: SharedSpec) -> ContextState:
     """Return the lifetimes of the operator's ``tokens`` by context, and the ``seconds_since_renewal``.
 
     The result is empty if the credential may not read them.
     """
     try:
-        secret = client.get(f"/api/v1/namespaces/{params['operator_namespace']}/secrets/{params['secret']}")
+        secret = client.get(f"/api/v1/namespaces/{spec.operator_namespace}/secrets/{spec.secret}")
         return {
             "tokens": get_token_lifetimes(decode_secret(secret)),
-            "seconds_since_renewal": read_seconds_since_renewal(client, params["operator_namespace"]),
+            "seconds_since_renewal": read_seconds_since_renewal(client, spec.operator_namespace),
         }
     except ApiError as problem:
         if problem.status != 403:

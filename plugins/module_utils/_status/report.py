@@ -124,7 +124,7 @@ def _check_operator(contexts: Contexts, control: ContextState) -> list[Finding]:
     """
     if not control:
         return []
-    hosts = {context: entry["name"] for context, entry in contexts.items()}
+    hosts = {context: entry.name for context, entry in contexts.items()}
     findings = check_marks(contexts.control, control["marks"], control["disabled_contexts"], hosts)
     with suppress(ApiError):
         findings += check_former_members(contexts, control["marks"])

@@ -102,8 +102,8 @@ def remove_operator(remover: Remover, deleted: Collection[str]) -> None:
     The CRDs and the addon for etcd stay while a Cluster or a Backup exists, or if they were there before ``site``.
     ``deleted`` names the Clusters that this run deletes. They do not count, although they still exist in check mode.
     """
-    params, client = remover.module.params, remover.client
-    namespace, releases = params["operator_namespace"], [params["operator_release"]]
+    spec, client = remover.module.spec, remover.client
+    namespace, releases = spec.operator_namespace, [spec.operator_release]
     users = [f"Cluster {key}" for key in list_clusters(client) if key not in deleted]
     users += map(describe_object, remover.list_objects("Backup", _BACKUPS))
     releases += [] if users or remover.has_earlier_release(namespace, _ADDON) else [_ADDON]
@@ -124,7 +124,7 @@ def remove_operator(remover: Remover, deleted: Collection[str]) -> None:
 
 def remove_operator_lease(remover: Remover) -> None:
     """Delete this collection's Lease in the operator's namespace, unless the addon for etcd is still installed."""
-    namespace = remover.module.params["operator_namespace"]
+    namespace = remover.module.spec.operator_namespace
     if _ADDON not in [each["name"] for each in list_releases(remover.client, namespace)]:
         remover.delete_lease(namespace)
 
@@ -180,11 +180,11 @@ def remove_access(remover: Remover) -> None:
     objects in the operator's namespace. The ClusterRole for Pods and this collection's StorageClasses are deleted too,
     unless Pods of other databases still use that role.
     """
-    params = remover.module.params
+    spec = remover.module.spec
     remover.note(delete_stubs(remover.client, lambda _key: True, dry_run=remover.module.check_mode))
-    _remove_named(remover, _RBAC, ("ClusterRoleBinding", "ClusterRole"), [params["service_account"]])
+    _remove_named(remover, _RBAC, ("ClusterRoleBinding", "ClusterRole"), [spec.service_account])
     remover.delete_all(
-        lambda: [each for each in remover.list_namespace(params["operator_namespace"]) if is_of_installation(each, ())]
+        lambda: [each for each in remover.list_namespace(spec.operator_namespace) if is_of_installation(each, ())]
     )
     bindings = remover.client.list(collection_path(_RBAC, "RoleBinding"), labels=make_selector(KUBEBLOCKS_LABEL))
     if (
@@ -224,7 +224,7 @@ def remove_metallb(remover: Remover) -> None:
         body
         for body in served
         if (body["metadata"]["namespace"], body["metadata"]["name"]) != ("kube-system", "clustermesh-apiserver")
-        or remover.module.params["level"] != CILIUM
+        or remover.module.spec.level != CILIUM
     ]
     if users := [name for name in map(describe_object, needed) if name not in remover.deleted]:
         remover.keep("MetalLB", f"{shorten_list(users)} has its address from it")
@@ -244,7 +244,7 @@ def remove_namespaces(remover: Remover, names: Sequence[str]) -> None:
     ``names`` lists the namespaces of databases. The operator's namespace comes last, because its annotation says to
     which control plane a data plane belongs. If that namespace stays, the annotation is removed.
     """
-    operator = remover.module.params["operator_namespace"]
+    operator = remover.module.spec.operator_namespace
     metallb = [_METALLB] if "MetalLB" not in remover.kept else []
     ordered = dict.fromkeys([*(name for name in names if name != operator), *metallb, operator])
     found = [body for name in ordered for body in remover.list_kind("v1", "Namespace", name=name)]

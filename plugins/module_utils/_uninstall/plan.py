@@ -26,6 +26,7 @@ from .._kubeblocks.rules.database import PLACEMENT_ANNOTATION
 from .._module import Module
 from .._postgresql.rules.setup import get_setup
 from .._report import shorten_list
+from .._spec.operations import UninstallSpec
 from .journal import Journal
 from .remover import Remover
 from .rules.objects import describe_object
@@ -55,7 +56,7 @@ class Plan:
     remaining: Collection[str] = ()  # namespace/name of the other Clusters
 
 
-def find_clusters(module: Module, journal: Journal) -> tuple[Plan, Journal]:
+def find_clusters(module: Module[UninstallSpec], journal: Journal) -> tuple[Plan, Journal]:
     """Verify which clusters of the inventory belong to this control plane, and return a plan with only those.
 
     Returns the plan, which has no databases yet, and the journal, or an empty journal if the given one belongs to
@@ -65,7 +66,7 @@ def find_clusters(module: Module, journal: Journal) -> tuple[Plan, Journal]:
     Raises ModuleError if a context leads to a wrong cluster, if access is denied, or if too few clusters confirm the
     control plane.
     """
-    hosts, namespace = Contexts(module.params, by="name"), module.params["operator_namespace"]
+    hosts, namespace = Contexts(module.spec, by="name"), module.spec.operator_namespace
 
     def query(name: str) -> Seen:
         client = hosts.client(name)
@@ -73,7 +74,7 @@ def find_clusters(module: Module, journal: Journal) -> tuple[Plan, Journal]:
 
     seen, problems = query_all(hosts, query, 2 * hosts.timeout)
     record = (read_record(hosts.client(hosts.control), namespace) if hosts.control in seen else None) or {}
-    recorded = {name: record[entry["context"]]["uid"] for name, entry in hosts.items() if entry["context"] in record}
+    recorded = {name: record[entry.context]["uid"] for name, entry in hosts.items() if entry.context in record}
     if hosts.control not in journal.uids or (record and journal.uids[hosts.control] != seen[hosts.control].uid):
         journal = Journal()
     known = journal.uids | recorded
@@ -81,27 +82,28 @@ def find_clusters(module: Module, journal: Journal) -> tuple[Plan, Journal]:
     refusals = find_wrong_clusters(owner, seen, known)
     refusals += [str(problem) for problem in problems.values() if is_access_problem(problem)]
     verified = [name for name in hosts.data if name in seen and (seen[name].owner or name in known)]
-    if record and not (verified or module.params["only_data_planes"]) and journal.uids.get(hosts.control) != owner:
+    if record and not (verified or module.spec.only_data_planes) and journal.uids.get(hosts.control) != owner:
         refusals.append("no data plane confirms that this is its control plane. Run again when one responds")
     refuse(refusals)
     for name in sorted(seen.keys() - {hosts.control, *verified}):
         module.warn(f"{name} is left as it is: nothing shows that it is, or was, a data plane of this control plane.")
     uids = known | {name: seen[name].uid for name in verified} | {hosts.control: owner}
-    module.params["contexts"] = [{**hosts[name], "uid": uids[name]} for name in (hosts.control, *verified)]
-    pinned = Contexts(module.params, by="name")
+    entries = [replace(hosts[name], pinned_uid=uids[name]) for name in (hosts.control, *verified)]
+    module.spec = replace(module.spec, contexts=entries)
+    pinned = Contexts(module.spec, by="name")
     control = Remover(module, pinned.client(hosts.control)) if hosts.control in seen else None
     data = {name: Remover(module, pinned.client(name)) for name in verified}
     return Plan(control, data, {name: get_reason(problem) for name, problem in problems.items()}, uids), journal
 
 
-def add_databases(module: Module, plan: Plan, journal: Journal) -> Plan:
+def add_databases(module: Module[UninstallSpec], plan: Plan, journal: Journal) -> Plan:
     """Return the plan with the databases to delete: those that are named, and those that an earlier run began.
 
     A database whose Cluster exists must be named in this run, because it may have been created again since the last
     run. Raises ModuleError with all refusals, for example if a database is protected, is another one's coordinator, or
     would lose its operator.
     """
-    params, level = module.params, module.params["level"]
+    spec, level = module.spec, module.spec.level
     managed = list_clusters(plan.control.client) if plan.control else {}
     earlier = [key for key in journal.databases if key not in managed and plan.control]
     versions = _read_copies(plan, {*managed, *earlier})
@@ -110,19 +112,19 @@ def add_databases(module: Module, plan: Plan, journal: Journal) -> Plan:
     coordinators = _find_coordinators(managed) | _find_copied_coordinators(module, versions)
     own = {key: body for key, body in managed.items() if _is_of_site(body)} | _select_own_copies(module, copies)
     of_tenants = {key: coordinators.pop(key) for key in copies if key in coordinators and key not in own}
-    refusals = find_database_refusals(level, params["databases"], own, managed.keys() - own.keys(), coordinators)
-    refusals += find_foreign_users(params["databases"], of_tenants, params["accept"])
+    refusals = find_database_refusals(level, spec.databases, own, managed.keys() - own.keys(), coordinators)
+    refusals += find_foreign_users(spec.databases, of_tenants, spec.accept)
     if refusals and plan.control and copies:
         refusals.append(f"only the data planes know {shorten_list([*copies])}: {_UNMANAGED}")
-    if earlier and level == DATABASES and not params["databases"]:
+    if earlier and level == DATABASES and not spec.databases:
         refusals = []  # this run only finishes the last one
-    unknown = [] if plan.control else [key for key in params["databases"] if key not in (*clusters, *journal.databases)]
+    unknown = [] if plan.control else [key for key in spec.databases if key not in (*clusters, *journal.databases)]
     refusals += [f"{key} has no copy in the data planes. Run again when the control plane responds" for key in unknown]
-    release = (params["operator_namespace"], params["operator_release"])
+    release = (spec.operator_namespace, spec.operator_release)
     if (
         level != DATABASES
         and plan.control
-        and ADOPTED_OPERATOR not in params["accept"]
+        and ADOPTED_OPERATOR not in spec.accept
         and plan.control.has_earlier_release(*release)
     ):
         refusals.append(
@@ -130,7 +132,7 @@ def add_databases(module: Module, plan: Plan, journal: Journal) -> Plan:
             f"-e kubeblocks_accept_once={ADOPTED_OPERATOR}"
         )
     refuse(refusals)
-    keys = sorted({*params["databases"], *earlier}, key=lambda key: (key not in coordinators, key))
+    keys = sorted({*spec.databases, *earlier}, key=lambda key: (key not in coordinators, key))
     return replace(plan, databases=keys, remaining=clusters.keys() - {*keys})
 
 
@@ -143,7 +145,7 @@ def add_unused_databases(module: Module, plan: Plan) -> Plan:
     """
     if plan.control is None:
         return replace(plan, data={})  # the operator may still use these data planes
-    control, namespace = plan.control.client, module.params["operator_namespace"]
+    control, namespace = plan.control.client, module.spec.operator_namespace
     record = read_record(control, namespace) or {}
     used = [name for body in list_operator_deployments(control, namespace) for name in get_operator_contexts(body)]
     uids = {control.config.uid, *(record[name]["uid"] for name in used if name in record and not module.check_mode)}
@@ -185,14 +187,16 @@ def _read_copies(plan: Plan, known: Collection[str]) -> dict[str, list[dict[str,
     }
 
 
-def _select_own_copies(module: Module, copies: Mapping[str, dict[str, Any]]) -> dict[str, dict[str, Any]]:
+def _select_own_copies(
+    module: Module[UninstallSpec], copies: Mapping[str, dict[str, Any]]
+) -> dict[str, dict[str, Any]]:
     """Return the copies of Clusters that the user has named, or that are in a namespace for databases.
 
     The others only cause a warning, because nobody is asked to delete what may belong to another team.
     """
     own = {}
     for key, copy in copies.items():
-        if key in module.params["databases"] or key.partition("/")[0] in module.params["namespaces"]:
+        if key in module.spec.databases or key.partition("/")[0] in module.spec.namespaces:
             own[key] = copy
         else:
             module.warn(f"{key} is left as it is, because it is outside of kubeblocks_database_namespaces.")
@@ -206,7 +210,9 @@ def _find_coordinators(clusters: Mapping[str, Mapping[str, Any]]) -> dict[str, s
     }
 
 
-def _find_copied_coordinators(module: Module, versions: Mapping[str, Sequence[Mapping[str, Any]]]) -> dict[str, str]:
+def _find_copied_coordinators(
+    module: Module[UninstallSpec], versions: Mapping[str, Sequence[Mapping[str, Any]]]
+) -> dict[str, str]:
     """Return the coordinator that the copies of each Cluster name, and warn of copies that are invalid.
 
     If the copies of one Cluster name different coordinators, an etcd that is about to be deleted counts.
@@ -214,7 +220,7 @@ def _find_copied_coordinators(module: Module, versions: Mapping[str, Sequence[Ma
     coordinators: dict[str, str] = {}
     for key, copy in ((key, copy) for key, copies in versions.items() for copy in copies):
         try:
-            if coordinators.get(key) not in module.params["databases"]:
+            if coordinators.get(key) not in module.spec.databases:
                 coordinators |= _find_coordinators({key: copy})
         except (ModuleError, ValueError, LookupError, TypeError, AttributeError, RecursionError):
             module.warn(f"{key}: its copy does not say which etcd it uses. Find out who has written it.")

@@ -20,6 +20,7 @@ from .._kube.wait import wait_until
 from .._module import Module
 from .._report import shorten_list
 from .._run_lock import LEASE, read_lease, wait_for_helm
+from .._spec.operations import UninstallSpec
 from .rules.objects import Body, describe_object
 
 _LOST_NODE_SECONDS = 90.0  # a member that does not wait for the others ends within a minute
@@ -33,7 +34,7 @@ class Remover:
     Check mode deletes nothing. All methods that talk to the cluster can raise ApiError or ModuleError.
     """
 
-    module: Module
+    module: Module[UninstallSpec]
     client: Client
     deleted: list[str] = field(default_factory=list)  # descriptions, such as "Pod etcd/one-etcd-0"
     kept: list[str] = field(default_factory=list)  # descriptions, such as "MetalLB"
@@ -110,7 +111,7 @@ class Remover:
                 self._delete(body)
             return [shorten_list([*map(describe_object, bodies)])] if bodies and not self.module.check_mode else []
 
-        if left := wait_until(find_left, self.module.params["wait_timeout"], pause=0.5, back_off=True):
+        if left := wait_until(find_left, self.module.spec.wait_timeout, pause=0.5, back_off=True):
             raise ModuleError(
                 f"cannot delete {left[0]}: it is still there. Check its finalizers and its node, then run again."
             )
@@ -179,7 +180,7 @@ class Remover:
             require_cluster_uid(self.client, self.client.config.uid, "run Helm")
             run_helm_in(
                 self.client,
-                [self.module.params["helm_binary"], "uninstall", release, "--namespace", namespace, "--no-hooks"],
+                [self.module.spec.helm_binary, "uninstall", release, "--namespace", namespace, "--no-hooks"],
             )
 
     def keep(self, what: str, reason: str) -> None:

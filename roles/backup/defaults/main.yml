@@ -1,4 +1,5 @@
 ---
+# Made by make generate from plugins/module_utils/_spec. Change that.
 backup_folder: ~/kubeblocks-backups
 backup_s3: {}
 backup_keep: 14

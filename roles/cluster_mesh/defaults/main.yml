@@ -1,4 +1,5 @@
 ---
+# Made by make generate from plugins/module_utils/_spec. Change that.
 cluster_mesh_manage: true
 cluster_mesh_id: 0
 cluster_mesh_name: "{{ inventory_hostname }}"
@@ -15,11 +16,11 @@ cluster_mesh_api_server: ""
 cluster_mesh_service_type: NodePort
 cluster_mesh_node_port: 32379
 cluster_mesh_endpoints: []
-cluster_mesh_certificates: certgen
-cluster_mesh_cache_ttl: 60s
-cluster_mesh_hubble: true
 cluster_mesh_chart_repo: https://helm.cilium.io
 cluster_mesh_chart_ref: cilium
-cluster_mesh_image_digests: true
 cluster_mesh_values: {}
 cluster_mesh_connectivity_junit: ""
+cluster_mesh_certificates: certgen
+cluster_mesh_cache_ttl: 60s
+cluster_mesh_image_digests: true
+cluster_mesh_hubble: true

@@ -4,9 +4,12 @@ __common_control_plane: "{{ __common_contexts | selectattr('plane', 'eq', 'contr
 __common_has_mesh: "{{ __common_contexts | selectattr('mesh', 'defined') | length > 0 }}"
 __common_docker: "{{ kubeblocks_image_registry or 'docker.io' }}"
 __common_quay: "{{ kubeblocks_image_registry or 'quay.io' }}"
+__common_namespaces: >-
+  {{ ([kubeblocks_namespace] + kubeblocks_database_namespaces | kubeblocks.multicluster.as_list) | unique }}
+__common_pull_secret_names: "{{ kubeblocks_pull_secrets | kubeblocks.multicluster.as_list }}"
 # For charts. Without these settings, their own defaults stay. Each name becomes {name: NAME}.
 __common_pull_secrets: >-
-  {{ {'imagePullSecrets': dict(kubeblocks_pull_secrets | zip(kubeblocks_pull_secrets)) | dict2items(key_name='name', value_name='name')}
+  {{ {'imagePullSecrets': dict(__common_pull_secret_names | zip(__common_pull_secret_names)) | dict2items(key_name='name', value_name='name')}
      if kubeblocks_pull_secrets else {} }}
 __common_tolerations: "{{ {'tolerations': kubeblocks_tolerations} if kubeblocks_tolerations else {} }}"
 __common_operator_pod: "{{ __common_tolerations | combine({'image': __common_pull_secrets} if kubeblocks_pull_secrets else {}) }}"

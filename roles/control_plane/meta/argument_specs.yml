@@ -1,9 +1,11 @@
 ---
+# The options are made by make generate from plugins/module_utils/_spec. Change them there.
 argument_specs:
   main:
     short_description: Install the operator with access to all data planes
     description:
-      - Installs and updates the CRDs, the operator's credentials for every data plane, the operator and the etcd addon.
+      - Installs and updates the CRDs, the operator's credentials for every data plane, the operator
+        and the etcd addon.
     author: The kubeblocks.multicluster authors
     options: &options
       control_plane_values:
@@ -14,19 +16,19 @@ argument_specs:
         description: Additional Helm values. They override those of the role.
         type: dict
         default: {}
-      control_plane_token_seconds:
-        description: Lifetime of new tokens in seconds. The API server may grant less.
-        type: int
-        default: 31536000
       control_plane_lost:
         description: The UID of a control plane that is gone for good. Only for the entry point C(replace).
         type: str
         default: ""
+      control_plane_token_seconds:
+        description: Lifetime of new tokens in seconds. The API server may grant less.
+        type: int
+        default: 31536000
   replace:
     short_description: Detach the data planes from a control plane that is gone for good
     description:
-      - Withdraws the access of the lost control plane, so that this one can manage the data planes. The playbook
-        replace_control_plane does this first.
+      - Withdraws the access of the lost control plane, so that this one can manage the data planes.
+        The playbook replace_control_plane does this first.
     author: The kubeblocks.multicluster authors
     options: *options
   images:

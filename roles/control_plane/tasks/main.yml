@@ -6,7 +6,6 @@
 - name: Record the contexts, and update the operator's credentials
   kubeblocks.multicluster.operator_contexts:
     secret: "{{ __control_plane_secret }}"
-    token_seconds: "{{ control_plane_token_seconds }}"
   register: __control_plane_credentials
   tags: [control_plane]
 

@@ -46,4 +46,3 @@ __control_plane_etcd_values:
   etcdVersions:
     - {version: 3.6.5, imageTag: v3.6.5}
     - {version: 3.5.15, imageTag: v3.5.15}
-__control_plane_namespace_list: "{{ ([kubeblocks_namespace] + kubeblocks_database_namespaces) | unique }}"

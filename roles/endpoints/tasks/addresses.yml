@@ -4,11 +4,8 @@
     namespace: "{{ __endpoints_database.namespace }}"
     name: "{{ __endpoints_database.name }}"
     probe_image: "{{ kubeblocks_bash_image }}"
-    deadline: "{{ endpoints_deadline }}"
     request_timeout: "{{ kubeblocks_request_timeout or endpoints_deadline | float / 2 }}"
     render: "{{ __endpoints_render }}"
-    vantage: "{{ endpoints_vantage }}"
-    bind: "{{ endpoints_bind }}"
     directory: "{{ __endpoints_directory if endpoints_directory else omit }}"
   run_once: true
   register: endpoints_result

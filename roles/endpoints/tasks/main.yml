@@ -3,10 +3,7 @@
   kubeblocks.multicluster.etcd_services:
     namespace: "{{ item.namespace }}"
     name: "{{ item.name }}"
-    exposure: "{{ endpoints_client_exposure }}"
     clouds: "{{ kubeblocks_clouds }}"
-    scope: "{{ endpoints_scope }}"
-    annotations: "{{ endpoints_annotations }}"
     load_balancer_class: "{{ load_balancer_class | default(omit) }}"
     peer_scope: "{{ item.peer_scope | default(etcd_peer_scope) | default(omit) }}"
   loop: "{{ __common_chosen_etcds | rejectattr('key', 'in', __common_failed_etcds) }}"

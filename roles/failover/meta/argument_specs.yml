@@ -1,56 +1,60 @@
 ---
+# The options are made by make generate from plugins/module_utils/_spec. Change them there.
 argument_specs:
   main:
     short_description: Mark dead data planes as unavailable
     description:
-      - Checks whether data planes are dead and what that means for each database. Marks them in the operator if that is
-        safe, and waits until the operator works again.
+      - Checks whether data planes are dead and what that means for each database. Marks them in the
+        operator if that is safe, and waits until the operator works again.
     author: The kubeblocks.multicluster authors
     options: &options
+      failover_in_cluster:
+        description: Whether to use a temporary Pod in the control plane as another vantage, or only
+          running members.
+        type: str
+        choices: [always, members]
+        default: always
+      failover_window:
+        description: Seconds for which the verdicts must be stable, at least 10. If they change, up
+          to twice this time is used.
+        type: float
+        default: 60.0
+      failover_samples:
+        description: Minimum number of samples with the same verdict, at least 3.
+        type: int
+        default: 5
       failover_names:
-        description: Contexts to mark or unmark. By default all dead ones, and in failback all marked ones.
+        description: Contexts to mark or unmark. By default all dead ones, and in failback all marked
+          ones.
         type: list
         elements: str
         default: []
       failover_purpose:
         description: Purpose of the mark. With C(maintenance), a running context can be marked.
         type: str
-        default: failure
         choices: [failure, maintenance]
+        default: failure
       failover_reason:
         description: Reason, for the record of marks.
         type: str
         default: ""
       failover_orphans:
-        description: "In failback, what to do with orphans: objects whose Cluster no longer exists in the control
-          plane."
+        description: 'In failback, what to do with orphans: objects whose Cluster no longer exists
+          in the control plane.'
         type: str
-        default: report
         choices: [report, adopt, delete]
+        default: report
       failover_delete_claims:
         description: In failback, PersistentVolumeClaims (namespace/name) that may be deleted.
         type: list
         elements: str
         default: []
-      failover_window:
-        description: Seconds for which the verdicts must be stable, at least 10. If they change, up to twice this time is used.
-        type: float
-        default: 60
-      failover_samples:
-        description: Minimum number of samples with the same verdict, at least 3.
-        type: int
-        default: 5
       failover_method:
-        description: How the mark is written. C(helm) upgrades the release from its own record, C(patch) patches both
-          Deployments.
+        description: How the mark is written. C(helm) upgrades the release from its own record, C(patch)
+          patches both Deployments.
         type: str
-        default: auto
         choices: [auto, helm, patch]
-      failover_in_cluster:
-        description: Whether to use a temporary Pod in the control plane as another vantage, or only running members.
-        type: str
-        default: always
-        choices: [always, members]
+        default: auto
       failover_watch_timeout:
         description: Seconds to wait until the operator works. After that, the previous state is restored.
         type: int
@@ -68,13 +72,14 @@ argument_specs:
   failback:
     short_description: Unmark contexts that have returned
     description:
-      - Checks that the clusters have returned and are the same as before, lists orphans, removes the marks, and waits
-        until every member votes.
+      - Checks that the clusters have returned and are the same as before, lists orphans, removes the
+        marks, and waits until every member votes.
     author: The kubeblocks.multicluster authors
     options: *options
   join:
     short_description: Reconnect returned clusters to the mesh
     description:
-      - Adds marked clusters that respond again to the peer lists of the mesh. The playbook failback does this first.
+      - Adds marked clusters that respond again to the peer lists of the mesh. The playbook failback
+        does this first.
     author: The kubeblocks.multicluster authors
     options: *options

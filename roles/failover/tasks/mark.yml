@@ -12,21 +12,10 @@
 - name: Mark | Check, update the operator, and wait for it
   kubeblocks.multicluster.context_mark:
     state: "{{ __failover_state }}"
-    names: "{{ failover_names }}"
     simulate: "{{ __failover_simulate | default(false) }}"
-    purpose: "{{ failover_purpose }}"
-    reason: "{{ failover_reason }}"
     command: ansible-playbook {{ __common_inventories }}
-    orphans: "{{ failover_orphans }}"
-    delete_claims: "{{ failover_delete_claims }}"
     databases: "{{ __common_chosen | map('dict2items') | map('selectattr', 'key', 'in', ['namespace', 'name']) | map('items2dict') }}"
-    in_cluster: "{{ failover_in_cluster }}"
     probe_image: "{{ kubeblocks_probe_image }}"
-    window: "{{ failover_window }}"
-    samples: "{{ failover_samples }}"
-    method: "{{ failover_method }}"
-    watch_timeout: "{{ failover_watch_timeout }}"
-    members_timeout: "{{ failover_members_timeout }}"
   register: failover_result
   # A later task stops the run. If this one failed, Ansible would print all samples and hide the table.
   failed_when: failover_result.verdicts is not defined

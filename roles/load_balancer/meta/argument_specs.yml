@@ -1,4 +1,5 @@
 ---
+# The options are made by make generate from plugins/module_utils/_spec. Change them there.
 argument_specs:
   main:
     short_description: Install MetalLB in one data plane
@@ -6,15 +7,9 @@ argument_specs:
       - Installs MetalLB if C(load_balancer_addresses) of this host is set. Otherwise does nothing.
     author: The kubeblocks.multicluster authors
     options: &options
-      load_balancer_addresses:
-        description: Address ranges for this context's load balancers, each a CIDR or C(first-last). Set it for each
-          host. Ranges of different contexts must not overlap. Empty to install no MetalLB.
-        type: list
-        elements: str
-        default: []
       load_balancer_version:
-        description: Version of the chart and of MetalLB. Versions before 0.15.3 do not report whether their
-          configuration is valid.
+        description: Version of the chart and of MetalLB. Versions before 0.15.3 do not report whether
+          their configuration is valid.
         type: str
         default: 0.16.2
       load_balancer_chart_repo:
@@ -33,6 +28,13 @@ argument_specs:
         description: loadBalancerClass that MetalLB serves. Empty for Services without a class.
         type: str
         default: ""
+      load_balancer_addresses:
+        description: Address ranges for this context's load balancers, each a CIDR or C(first-last).
+          Set it for each host. Ranges of different contexts must not overlap. Empty to install no
+          MetalLB.
+        type: list
+        elements: str
+        default: []
       load_balancer_layer2:
         description: Whether to announce the addresses by layer 2 (ARP, NDP).
         type: bool

@@ -15,9 +15,4 @@
 - name: MetalLB | Configure the address pool
   kubeblocks.multicluster.metallb_configuration:
     namespace: "{{ __load_balancer_namespace.metadata.name }}"
-    addresses: "{{ load_balancer_addresses }}"
-    layer2: "{{ load_balancer_layer2 }}"
-    interfaces: "{{ load_balancer_interfaces }}"
-    bgp_peers: "{{ load_balancer_bgp_peers }}"
-    bgp_advertisements: "{{ load_balancer_bgp_advertisements }}"
   register: __load_balancer_configuration

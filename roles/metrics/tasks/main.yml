@@ -1,14 +1,9 @@
 ---
 - name: Create or delete the exporters, and the objects for the Prometheus Operator
   kubeblocks.multicluster.database_metrics:
-    enabled: "{{ metrics_enabled }}"
     databases: "{{ __common_chosen | map(attribute='key') }}"
     namespaces: "{{ __common_databases | map(attribute='namespace') | unique }}"
-    prometheus_namespace: "{{ metrics_namespace }}"
-    image: "{{ metrics_image }}"
-    labels: "{{ metrics_labels }}"
     alerts: "{{ lookup('ansible.builtin.file', 'alerts.yml') | from_yaml if metrics_enabled | bool else [] }}"
-    runbook_url: "{{ metrics_runbook_url }}"
   register: metrics_result
   tags: [metrics]
 

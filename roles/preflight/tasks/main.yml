@@ -17,13 +17,11 @@
     kubernetes_core_version: "{{ 'kubernetes.core' | kubeblocks.multicluster.collection_version }}"
     crds: "{{ kubeblocks_crds }}"
     charts: "{{ __preflight_charts }}"
-    in_cluster: "{{ preflight_in_cluster }}"
     probe_image: "{{ kubeblocks_probe_image }}"
     round_trip_image: "{{ kubeblocks_bash_image }}"
     load_balancer_class: "{{ load_balancer_class | default(omit) }}"
     mesh_certificates: "{{ cluster_mesh_certificates | default(omit) }}"
     take_over: "{{ etcd_take_over | default(omit) }}"
-    deadline: "{{ preflight_deadline }}"
     request_timeout: "{{ kubeblocks_request_timeout or preflight_deadline | float / 6 }}"
   run_once: true
   register: preflight_result

@@ -1,4 +1,5 @@
 ---
+# The options are made by make generate from plugins/module_utils/_spec. Change them there.
 argument_specs:
   main:
     short_description: Show the status of all clusters
@@ -7,7 +8,8 @@ argument_specs:
     author: The kubeblocks.multicluster authors
     options:
       report_page:
-        description: Where C(site) writes the page for the person on call. By default C(on-call.md) in the inventory. Empty for none.
+        description: Where C(site) writes the page for the person on call. By default C(on-call.md)
+          in the inventory. Empty for none.
         type: str
         default: INVENTORY_DIR/on-call.md
       report_html:

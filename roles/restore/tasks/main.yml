@@ -38,13 +38,7 @@
   kubeblocks.multicluster.database_restore:
     namespace: "{{ __common_database.namespace }}"
     name: "{{ __common_database.name }}"
-    give_up: "{{ restore_give_up }}"
-    wait_timeout: "{{ restore_wait_timeout }}"
-    backup: "{{ restore_backup }}"
-    folder: "{{ restore_folder }}"
-    s3: "{{ restore_s3 or omit }}"
     credentials_secret: "{{ __common_credentials_secret if kubeblocks_credentials_secret else omit }}"
-    timeout: "{{ restore_timeout }}"
   register: restore_result
   when: not __restore_is_postgresql or (not __restore_names_backup and postgresql_result.results[0].exists | default(true))
   tags: [restore]

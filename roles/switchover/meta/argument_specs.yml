@@ -1,4 +1,5 @@
 ---
+# The options are made by make generate from plugins/module_utils/_spec. Change them there.
 argument_specs:
   main:
     short_description: Move the primary of a PostgreSQL, or the leader of an etcd

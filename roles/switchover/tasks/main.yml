@@ -12,8 +12,6 @@
   kubeblocks.multicluster.database_leader:
     namespace: "{{ __common_database.namespace }}"
     name: "{{ __common_database.name }}"
-    member: "{{ switchover_member }}"
-    avoid: "{{ switchover_avoid }}"
     credentials_secret: "{{ __common_credentials_secret if kubeblocks_credentials_secret else omit }}"
   register: switchover_result
   tags: [switchover]

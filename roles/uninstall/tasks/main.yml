@@ -5,11 +5,8 @@
 
 - name: Remove what site has created
   kubeblocks.multicluster.uninstall:
-    level: "{{ uninstall_level }}"
-    databases: "{{ uninstall_databases }}"
     namespaces: "{{ kubeblocks_database_namespaces }}"
     credentials_secret: "{{ __common_secret if kubeblocks_credentials_secret else omit }}"
-    record: "{{ uninstall_record }}"
   register: uninstall_result
   tags: [uninstall]
 

@@ -21,6 +21,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblock
     get_operator_rules,
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.checks import PreflightSpec
 from ansible_collections.kubeblocks.multicluster.plugins.modules import preflight_info as _preflight
 from helpers.kubeblocks import make_small_crd
 from helpers.objects import create_node, create_objects, delete_namespace, delete_objects, write_objects
@@ -37,6 +38,7 @@ from helpers.rbac import (
     make_rules,
     prepare_user,
 )
+from helpers.specs import to_spec
 from helpers.waiting import poll
 from lab.settings import Lab
 
@@ -200,7 +202,7 @@ def get_blocking_findings(params: dict[str, Any]) -> list[str]:
     The list is empty if preflight passes.
     """
     try:
-        _preflight.run(Module(params))
+        _preflight.run(Module(to_spec(PreflightSpec, params)))
     except ModuleError as problem:
         return [line.strip() for line in str(problem).splitlines()[1:]]
     return []
@@ -272,7 +274,7 @@ def test_facts_that_cannot_be_read(limited_user: tuple[Lab, Path]) -> None:
     expected = [make_cases()["the user on a data plane"].text.format(context="k8s-1", permission=missing)]
     assert await_findings(path, expected, managed=True) == expected
     params = make_options(path, accept=["storage.default_class", "placement.domains", "access.missing"])
-    report = _preflight.run(Module(params))["preflight_report"]
+    report = _preflight.run(Module(to_spec(PreflightSpec, params)))["preflight_report"]
     messages = {(finding["id"], finding["subject"]): finding["message"] for finding in report["findings"]}
     assert messages["access.incomplete", "k8s-1"] == "this credential may not read storage"
     assert ("access.missing", "k8s-1") in messages

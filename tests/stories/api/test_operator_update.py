@@ -45,8 +45,11 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblock
     list_operator_deployments,
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.failover import FailoverSpec
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.shared import SharedSpec
 from helpers.failover import delete_policy, run_helm
 from helpers.playbooks import kubectl
+from helpers.specs import to_spec
 from lab.build.packages import tools
 from lab.inventory import CHARTS
 from lab.settings import Lab
@@ -98,11 +101,11 @@ def make_plan(lab: Lab, *, responded: bool, purpose: str = FAILURE) -> FailoverP
         problems={},
     )
     return FailoverPlan(
-        Module({**params, "purpose": purpose, "run_id": "a test"}),
+        Module(to_spec(FailoverSpec, {**params, "purpose": purpose, "run_id": "a test"})),
         clients["control"],
         clients,
         OperatorRelease(clients["control"], NAMESPACE, RELEASE, str(tools() / "helm")),
-        read_operator_state(clients["control"], params, clients, [DEAD]),
+        read_operator_state(clients["control"], to_spec(SharedSpec, params), clients, [DEAD]),
         HealthReport([sample], {}, {}, {}, "", time.monotonic()),
         marked_after=[DEAD],
         to_mark=[DEAD],

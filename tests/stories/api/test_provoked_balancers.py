@@ -11,11 +11,13 @@ import pytest
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ModuleError
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.checks import PreflightSpec
 from ansible_collections.kubeblocks.multicluster.plugins.modules import preflight_info as _preflight
 from helpers.kubeblocks import make_small_crd
 from helpers.objects import create_node, create_objects
 from helpers.playbooks import make_contexts
 from helpers.preflight import Setup, get_findings, make_options, provoke_findings, summarize_findings
+from helpers.specs import to_spec
 from lab.settings import Lab
 
 POOL = "192.0.2.8-192.0.2.15"
@@ -231,7 +233,7 @@ def test_shared_load_balancer_cannot_be_accepted(stocked_lab: Lab) -> None:
         accepted = ["exposure.one_load_balancer", "exposure.vke_subnet"]
         params = make_options(stocked_lab, peer_exposure="load_balancer", accept=accepted, **options)
         with pytest.raises(ModuleError, match="preflight: 1 finding must be fixed"):
-            _preflight.run(Module(params))
+            _preflight.run(Module(to_spec(PreflightSpec, params)))
 
 
 def test_load_balancer_class_allows_metallb_with_cloud_provider(stocked_lab: Lab) -> None:

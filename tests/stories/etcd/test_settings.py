@@ -20,8 +20,10 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.rule
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ApiError, ModuleError
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.etcd import EtcdSpec
 from helpers.local_control_plane import NAMESPACE, LocalControlPlane
 from helpers.local_pods import LocalPods, run_etcd
+from helpers.specs import to_spec
 from helpers.waiting import TIMEOUT
 
 SOURCE = "/api/v1/namespaces/db/configmaps/one-etcd-configuration"
@@ -38,7 +40,7 @@ def make_etcd(pods: LocalPods) -> ConfiguredEtcd:
     """Return a ConfiguredEtcd for these members, with their configuration in a simulated control plane."""
     control: Any = LocalControlPlane(pods.clients)
     control.objects[SOURCE] = {"data": {"etcd.conf": pods.configuration}}
-    return ConfiguredEtcd(Module({}, output=print), control, pods.clients, pods.database)
+    return ConfiguredEtcd(Module(to_spec(EtcdSpec, {}), output=print), control, pods.clients, pods.database)
 
 
 def get_leader(pods: LocalPods) -> str:
@@ -77,14 +79,16 @@ def test_killed_update_leaves_nothing_behind(pods: LocalPods, monkeypatch: pytes
     The etcd has no configuration of its own in the control plane, and nobody has run the update again.
     """
     control: Any = LocalControlPlane(pods.clients)
-    etcd = ConfiguredEtcd(Module({}, output=print), control, pods.clients, pods.database)
+    etcd = ConfiguredEtcd(Module(to_spec(EtcdSpec, {}), output=print), control, pods.clients, pods.database)
     before = read_settings(pods.configuration)
     temporary = {**before, SNAPSHOTS: EACH_WRITE}
     etcd.write(temporary, copies_only=True)
     etcd.restart(temporary, TIMEOUT)
     monkeypatch.setattr(configured, "find_etcd", lambda *_: (etcd, ""))
     options = {"operator_namespace": NAMESPACE, "operator_release": "kubeblocks", "accept": [], "run_id": "a run"}
-    module = Module({**options, "namespace": "db", "name": "one", "wait_timeout": TIMEOUT}, output=print)
+    module = Module(
+        to_spec(EtcdSpec, {**options, "namespace": "db", "name": "one", "wait_timeout": TIMEOUT}), output=print
+    )
     monkeypatch.setattr(Module, "client", lambda _module: SimpleNamespace(line=etcd.database.line))
     ended = configured.apply_settings(module)
     assert (ended["changed"], len(ended["restarted"])) == (True, 3)

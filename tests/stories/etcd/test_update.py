@@ -13,6 +13,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.repa
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.update import EtcdUpdate
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ModuleError
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.shared import SharedSpec
 from helpers.local_control_plane import LocalControlPlane
 from helpers.local_pods import LocalPods, run_etcd
 from helpers.waiting import TIMEOUT, wait_until
@@ -37,7 +38,7 @@ def make_update(pods: LocalPods, module: str) -> EtcdUpdate:
     control.objects[WORKLOAD] = {"spec": {"template": {"spec": {"containers": [{"name": "etcd", "image": module}]}}}}
     for pod in pods.pods:
         pod.next_module = module
-    return EtcdUpdate(Module({}, output=print), control, pods.clients, pods.database)
+    return EtcdUpdate(Module(SharedSpec(), output=print), control, pods.clients, pods.database)
 
 
 def replace_member(pods: LocalPods, number: int) -> None:
@@ -46,7 +47,7 @@ def replace_member(pods: LocalPods, number: int) -> None:
     restarts = pod.restarts
     pod.lose_disk()
     wait_until(lambda: pod.restarts > restarts, "it has started without data")
-    module, observer = Module({}, output=print), Observer(pods.clients, pods.database, ())
+    module, observer = Module(SharedSpec(), output=print), Observer(pods.clients, pods.database, ())
     observation = await_quorum(module, observer)
     Repair(module, observer, observation, observation, TIMEOUT).run()
 

@@ -14,6 +14,8 @@ import pytest
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ModuleError
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.etcd import ServicesSpec
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.network import MetallbSpec
 from ansible_collections.kubeblocks.multicluster.plugins.modules import etcd_services as _services
 from ansible_collections.kubeblocks.multicluster.plugins.modules import metallb_configuration as _metallb
 from helpers.etcd_clients import get_services
@@ -37,6 +39,7 @@ from helpers.playbooks import (
     run_module,
     run_playbook,
 )
+from helpers.specs import to_spec
 from helpers.waiting import wait_until
 from lab.settings import Lab
 
@@ -57,9 +60,10 @@ def configure(
     ``changed`` overrides options, and ``check`` turns on check mode. What the module displays is appended to
     ``messages``. Raises ModuleError if the module fails.
     """
-    defaults = {key: option.get("default") for key, option in _metallb.ARGUMENT_SPEC.items()}
-    params = defaults | {"request_timeout": 10.0, "wait_timeout": 280} | make_options(lab, context, **changed)
-    return _metallb.run(Module(params, check, output=(messages if messages is not None else []).append))
+    params = {"request_timeout": 10.0, "wait_timeout": 280} | make_options(lab, context, **changed)
+    return _metallb.run(
+        Module(to_spec(MetallbSpec, params), check, output=(messages if messages is not None else []).append)
+    )
 
 
 def test_configuration_is_valid(lab: Lab) -> None:
@@ -97,15 +101,14 @@ def update_services(lab: Lab, context: str, messages: list[str], **changed: Any)
     ``changed`` overrides options. What the module displays is appended to ``messages``. Raises ModuleError if the
     module fails.
     """
-    defaults = {key: option.get("default") for key, option in _services.ARGUMENT_SPEC.items()}
     access = {
         "kubeconfig": str(lab.kubeconfig),
         "context": context,
         "contexts": make_contexts(lab),
         "request_timeout": 10.0,
     }
-    params = defaults | access | ETCD | {"exposure": "load_balancer", "wait_timeout": 280} | changed
-    return _services.run(Module(params, output=messages.append))
+    params = access | ETCD | {"exposure": "load_balancer", "wait_timeout": 280} | changed
+    return _services.run(Module(to_spec(ServicesSpec, params), output=messages.append))
 
 
 def test_exhausted_pool_is_reported(lab: Lab) -> None:

@@ -13,6 +13,7 @@ from typing import Any
 import pytest
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube import certificates
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.network import MeshCertificatesSpec
 from ansible_collections.kubeblocks.multicluster.plugins.modules import mesh_certificates
 from helpers.etcd_repairs import run, succeed
 from helpers.failover import get_object
@@ -28,6 +29,7 @@ from helpers.mesh import (
     make_mesh_contexts,
 )
 from helpers.playbooks import kubectl
+from helpers.specs import to_spec
 from helpers.waiting import wait_until
 from lab.settings import Lab
 
@@ -109,7 +111,7 @@ def replace_ca(lab: Lab, context: str) -> Iterator[None]:
     """
     ca = certificates.create_ca("Another CA")
     options = {"cluster": context, "namespace": KUBE_SYSTEM, "server_names": []}
-    specs = mesh_certificates.make_certificate_specs(options)
+    specs = mesh_certificates.make_certificate_specs(to_spec(MeshCertificatesSpec, options))
     secrets = {spec.secret: certificates.sign_certificate(ca, spec, 30) for spec in specs} | {"cilium-ca": ca}
     before = {name: get_object(lab, "secrets", name, KUBE_SYSTEM, context)["data"] for name in secrets}
     try:
@@ -138,7 +140,7 @@ def test_status_fails_in_the_last_quarter_of_a_certificate(lab: Lab, monkeypatch
     stored = get_object(lab, "secrets", "cilium-ca", KUBE_SYSTEM)["data"]
     ca = {key: base64.b64decode(value) for key, value in stored.items()}
     spec, *_others = mesh_certificates.make_certificate_specs(
-        {"cluster": FIRST, "namespace": KUBE_SYSTEM, "server_names": []}
+        to_spec(MeshCertificatesSpec, {"cluster": FIRST, "namespace": KUBE_SYSTEM, "server_names": []})
     )
     with monkeypatch.context() as patch:
         patch.setattr(certificates, "_CLOCK_TOLERANCE", timedelta(days=830))

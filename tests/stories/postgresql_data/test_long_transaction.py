@@ -12,6 +12,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module im
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql import change
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.members import read_members
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.roll import SetupRoll
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.postgresql import PostgresqlSpec
 from helpers.local_changes import complete_entries
 from helpers.local_clients import SAVEPOINTS, make_checkpoints
 from helpers.local_faults import restart
@@ -28,7 +29,7 @@ def check_site_creates_a_database(teams: Teams, monkeypatch: pytest.MonkeyPatch,
     monkeypatch.setattr(change, "save_copies", lambda _module: {"changed": False})
     monkeypatch.setattr(change, "create_missing_objects", lambda *_arguments: [])
 
-    def run(module: Module) -> None:
+    def run(module: Module[PostgresqlSpec]) -> None:
         change.complete_and_serve(SetupRoll(module, database.clients, database.cluster, bool), lambda _etcd: None)
 
     entries = complete_entries(users=[], databases=[{"name": "bank"}], slots=[], new_passwords=[])

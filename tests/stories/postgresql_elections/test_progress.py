@@ -16,6 +16,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module im
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql import change
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.roll import SetupRoll
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.status import find_alarms
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.postgresql import PostgresqlSpec
 from helpers.false_clocks import install_clock, set_clock
 from helpers.local_clients import (
     JAVA_DRIVER,
@@ -129,7 +130,7 @@ def test_site_does_not_fail_for_commits_that_have_only_waited_until_now(database
     That happens in a new database, whose first commits wait until a replica has its copy of the data.
     """
 
-    def check(module: Module) -> None:
+    def check(module: Module[PostgresqlSpec]) -> None:
         roll = SetupRoll(module, database.clients, database.cluster, bool)
         _primary, one, other = database.await_healthy()
         with frozen_child(one.member, "walreceiver"), frozen_child(other.member, "walreceiver"):

@@ -15,10 +15,12 @@ import pytest
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ModuleError
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.etcd import EtcdSpec
 from ansible_collections.kubeblocks.multicluster.plugins.modules import etcd_cluster as _cluster
 from helpers.etcd_clients import get_services
 from helpers.etcd_repairs import succeed
 from helpers.playbooks import AuditLog, kubectl, run_playbook
+from helpers.specs import to_spec
 from helpers.waiting import wait_for
 from lab.settings import Lab
 
@@ -75,10 +77,9 @@ def create_cluster(lab: Lab, **changed: Any) -> dict[str, Any]:
     This runs etcd_cluster, which the playbooks use too, with these options changed. Raises ModuleError if the module
     refuses them.
     """
-    defaults = {key: option.get("default") for key, option in _cluster.ARGUMENT_SPEC.items()}
     access = {"kubeconfig": str(lab.kubeconfig), "context": "control", "request_timeout": 10.0}
     options = {"namespace": "etcd", "placement": ["k8s-1"], "replicas": 1, "peer_exposure": "load_balancer"}
-    return _cluster.run(Module(defaults | access | options | changed))
+    return _cluster.run(Module(to_spec(EtcdSpec, access | options | changed)))
 
 
 @pytest.fixture(scope="module")

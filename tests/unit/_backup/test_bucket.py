@@ -15,6 +15,8 @@ from urllib3 import HTTPResponse
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._backup.bucket import Bucket
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._backup.folder import Folder
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.operations import BucketSpec
+from helpers.specs import to_spec
 
 STORE = "https://store.example.com"
 
@@ -25,7 +27,9 @@ def write_and_capture(monkeypatch: pytest.MonkeyPatch, tmp_path: Path, **options
     monkeypatch.setenv("AWS_SECRET_ACCESS_KEY", "only for this test")
     monkeypatch.setenv("AWS_CONFIG_FILE", str(tmp_path / "none"))
     unset = dict.fromkeys(("endpoint_url", "profile", "ca_cert", "addressing_style"))
-    bucket = Bucket({**unset, "bucket": "backups", "prefix": "", "region": "eu-west-1", **options}, Folder(""))
+    bucket = Bucket(
+        to_spec(BucketSpec, {**unset, "bucket": "backups", "prefix": "", "region": "eu-west-1", **options}), Folder("")
+    )
     requests = []
 
     def respond(request: AWSPreparedRequest, **_details: Any) -> AWSResponse:

@@ -26,6 +26,8 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._backup.ru
     make_backup_name,
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ModuleError
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.operations import BackupSpec
+from helpers.specs import to_spec
 
 TIME = "20260102T030405Z"
 BACKUP = Backup(make_backup_name("db_one_etcd", TIME, "0" * 8), "db_one_etcd", TIME, COMPLETE, size=4)
@@ -119,6 +121,6 @@ def test_manifest_that_disappears(tmp_path: Path) -> None:
 
 def test_errors_name_the_folder(tmp_path: Path) -> None:
     (tmp_path / "file").touch()
-    store = open_store({"folder": str(tmp_path / "file" / "inner"), "s3": None})
+    store = open_store(to_spec(BackupSpec, {"folder": str(tmp_path / "file" / "inner"), "s3": None}))
     with pytest.raises(ModuleError, match=r"cannot write to the folder .*/file/inner: not a directory\. Check"):
         write_manifest(store, BACKUP)

@@ -30,6 +30,8 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblock
     parse_database,
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.failover import FailoverSpec
+from helpers.specs import to_spec
 
 DEAD, PLANES = "k8s-2", ("k8s-1", "k8s-2", "k8s-3")
 MAX_BYTES = 1024 * 1024  # of all values in a ConfigMap
@@ -66,7 +68,7 @@ def make_record(count: int) -> Marks:
         [cast("HealthSample", {"databases": databases, "views": {}})], {}, cast("Any", members), {}, "", 0.0
     )
     plan = SimpleNamespace(
-        module=Module({"run_id": "host/b00t/1/2/3", "purpose": "failure", "reason": "a fire"}),
+        module=Module(to_spec(FailoverSpec, {"run_id": "host/b00t/1/2/3", "purpose": "failure", "reason": "a fire"})),
         state=SimpleNamespace(marks={}, marked=[], record={DEAD: {"uid": "1", "server": "https://a", "ca_hash": "b"}}),
         health=health,
         marked_after=[DEAD],

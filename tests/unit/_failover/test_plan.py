@@ -16,16 +16,20 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._failover.
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._health.rules.verdict import UNKNOWN, Verdict
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ModuleError
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.failover import FailoverSpec
+from helpers.specs import to_spec
 
 PARAMS = {"window": 60.0, "samples": 5, "simulate": False, "state": "marked", "names": []}
 
 
 def test_lease_of_a_killed_run_can_be_accepted() -> None:
-    require_valid_options(Module({**PARAMS, "accept": ["lease.held=host/boot/1/2/3", "failover.multiple"]}))
+    require_valid_options(
+        Module(to_spec(FailoverSpec, {**PARAMS, "accept": ["lease.held=host/boot/1/2/3", "failover.multiple"]}))
+    )
     with pytest.raises(
         ModuleError, match=r"cannot accept failover.not_dead: it is not a risk\. Risks are .*lease\.held"
     ):
-        require_valid_options(Module({**PARAMS, "accept": ["failover.not_dead"]}))
+        require_valid_options(Module(to_spec(FailoverSpec, {**PARAMS, "accept": ["failover.not_dead"]})))
 
 
 @pytest.mark.parametrize(("uid", "expected"), [("old", ("old", "new CA")), ("new", ("new", "new CA"))])
@@ -51,7 +55,7 @@ def test_host_that_can_ask_no_member() -> None:
 
     def check(names: list[str], *problems: str) -> None:
         health = SimpleNamespace(samples=[{"problems": dict.fromkeys(problems, "forbidden")}], verdicts=verdicts)
-        plan: Any = SimpleNamespace(health=health, module=Module({"names": names}))
+        plan: Any = SimpleNamespace(health=health, module=Module(to_spec(FailoverSpec, {"names": names})))
         _require_verdicts(plan)
 
     check(["k8s-1"], "k8s-1", "k8s-2")
@@ -65,7 +69,9 @@ def test_contexts_without_a_verdict() -> None:
     health = SimpleNamespace(verdicts={name.lower(): Verdict(name, "why") for name in names})
 
     def find(requested: list[str], marked: list[str]) -> list[str]:
-        plan: Any = SimpleNamespace(health=health, module=Module({"names": requested}), marked_after=marked)
+        plan: Any = SimpleNamespace(
+            health=health, module=Module(to_spec(FailoverSpec, {"names": requested})), marked_after=marked
+        )
         return list_undecided(plan)
 
     assert find([], ["dead"]) == ["unknown: UNKNOWN: why", "observer_isolated: OBSERVER_ISOLATED: why"]

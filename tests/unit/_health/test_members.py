@@ -7,6 +7,9 @@ import pytest
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._engines import get_engine
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._health import members
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.checks import MembersSpec
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.shared import SharedSpec
+from helpers.specs import to_spec
 
 PARAMS = {"namespace": "etcd", "name": "etcd", "component": "etcd"}
 WAIT = {"wait": True, "wait_phase": True, "wait_timeout": 0, "wait_sleep": 0}
@@ -25,4 +28,4 @@ def test_change_that_the_operator_has_not_finished_is_a_problem(
     """
     state = members.MembersState([], [], phase, unavailable, [], get_engine("etcd-3"))
     monkeypatch.setattr(members, "read_members_state", lambda _params: state)
-    assert members.check_members(Module({}), PARAMS | WAIT)["healthy"] is is_healthy
+    assert members.check_members(Module(SharedSpec()), to_spec(MembersSpec, PARAMS | WAIT))["healthy"] is is_healthy

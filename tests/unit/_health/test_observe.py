@@ -9,7 +9,6 @@ from typing import Any
 
 import pytest
 
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._execute import execute
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._health.observe import is_complete
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._health.rules.verdict import (
     ALIVE,
@@ -17,8 +16,11 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._health.ru
     UNKNOWN,
     Verdict,
 )
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ModuleError
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.failover import FailoverSpec
 from ansible_collections.kubeblocks.multicluster.plugins.modules import context_health_info, context_mark
+from helpers.specs import to_spec
 
 
 def make_verdict(verdict: str, seconds: float, samples: int = 5) -> Verdict:
@@ -70,8 +72,9 @@ MODULES: dict[str, tuple[Any, dict[str, Any]]] = {
 def test_too_short_window_is_refused(name: str) -> None:
     """Check that each module refuses a window that is too short, before any cluster is contacted."""
     module, options = MODULES[name]
-    result = execute(module.run, Module({"contexts": [], "window": 0.0, "samples": 0, **options}))
-    assert result["msg"] == (
+    with pytest.raises(ModuleError) as refused:
+        module.run(Module(to_spec(FailoverSpec, {"window": 0.0, "samples": 0, **options})))
+    assert str(refused.value) == (
         "cannot check whether clusters are dead: 0 s is less than 10 s and 0 samples are less than 3. A short "
         "disturbance of the network would look like a dead cluster. Increase window (failover_window) and samples "
         "(failover_samples)."

@@ -21,6 +21,9 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._health.sa
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ApiError, ModuleError
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.clusters import Databases
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.database import Database
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.failover import HealthSpec
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.shared import SharedSpec
+from helpers.specs import to_spec
 
 DATA_PLANES = ["k8s-1", "k8s-2", "k8s-3"]
 
@@ -28,7 +31,7 @@ DATA_PLANES = ["k8s-1", "k8s-2", "k8s-3"]
 def make_contexts(request_timeout: float) -> Contexts:
     """Return the ``Contexts`` of three data planes, with this timeout for requests in seconds."""
     entries = [{"context": name, "plane": "data"} for name in DATA_PLANES]
-    return Contexts({"contexts": entries, "request_timeout": request_timeout})
+    return Contexts(to_spec(SharedSpec, {"contexts": entries, "request_timeout": request_timeout}))
 
 
 @pytest.mark.parametrize(("count", "additional"), [(0, 0), (1, 0), (16, 0), (17, 3), (32, 3), (33, 6), (60, 9)])
@@ -80,9 +83,11 @@ class SlowClient:
 
 def test_api_server_that_is_slow_for_large_lists_responds() -> None:
     clients: Any = {"k8s-1": SlowClient()}
-    contexts = Contexts({"contexts": [{"context": "k8s-1", "plane": "data"}], "request_timeout": 3})
+    contexts = Contexts(
+        to_spec(SharedSpec, {"contexts": [{"context": "k8s-1", "plane": "data"}], "request_timeout": 3})
+    )
     databases = Databases([Database("db", "one", "etcd", ["k8s-1"], 1, definition="etcd-3")])
-    sample = HealthSampler(contexts, {}, clients).sample(0, databases, ControlPlaneProbe("none"))
+    sample = HealthSampler(contexts, to_spec(HealthSpec, {}), clients).sample(0, databases, ControlPlaneProbe("none"))
     assert sample["views"][HOST]["k8s-1"]["api"] is True
     assert "Read timed out" in sample["problems"]["k8s-1"]
 
@@ -94,7 +99,10 @@ def test_pods_query_the_recorded_addresses() -> None:
     """
     entries = [{"context": name, "plane": "data"} for name in DATA_PLANES]
     contexts = Contexts(
-        {"contexts": [{**entries[0], "server": "https://inventory"}, *entries[1:]], "request_timeout": 3}
+        to_spec(
+            SharedSpec,
+            {"contexts": [{**entries[0], "server": "https://inventory"}, *entries[1:]], "request_timeout": 3},
+        )
     )
     contexts.use_recorded_servers({name: {"server": f"https://{name}"} for name in ("control", "k8s-1", "k8s-2")})
-    assert [contexts[name].get("server") for name in contexts] == ["https://inventory", "https://k8s-2", None]
+    assert [contexts[name].server for name in contexts] == ["https://inventory", "https://k8s-2", None]

@@ -27,6 +27,8 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.kube
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.parallel import query_all
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.clusters import Databases
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.failover import HealthSpec
+from helpers.specs import to_spec
 
 VERSION = "client.authentication.k8s.io/v1"
 ANSWER = """
@@ -194,15 +196,15 @@ def test_health_with_unusable_plugins(
     ]
     samples = []
 
-    def run(module: Module) -> dict[str, Any]:
-        sampler = sample.HealthSampler(Contexts(module.params), module.params, Contexts(module.params).clients())
+    def run(module: Module[HealthSpec]) -> dict[str, Any]:
+        sampler = sample.HealthSampler(Contexts(module.spec), module.spec, Contexts(module.spec).clients())
         samples.append(sampler.sample(0, Databases([]), ControlPlaneProbe("none")))
         return {}
 
     monkeypatch.setattr(sample, "SAMPLE_TIMEOUT", 2.0)
     began = time.monotonic()
     params = {"contexts": contexts, "request_timeout": 3.0, "operator_namespace": "a", "operator_release": "a"}
-    assert execute(run, Module(params)) == {"changed": False}
+    assert execute(run, Module(to_spec(HealthSpec, params))) == {"changed": False}
     assert time.monotonic() - began < 5
     assert {name: view["api"] for name, view in samples[0]["views"]["host"].items()} == {
         "control": True,

@@ -36,6 +36,8 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.obje
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.database import (
     PLACEMENT_ANNOTATION,
 )
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.etcd import EtcdSpec
+from helpers.specs import to_spec
 
 # Object → its path.
 PATHS = {
@@ -97,7 +99,7 @@ PARAMS: dict[str, Any] = {
     "peer_scope": "internal",
     "peer_annotations": None,
 }
-CLUSTER = make_cluster(PARAMS)
+CLUSTER = make_cluster(to_spec(EtcdSpec, PARAMS))
 
 
 @pytest.mark.parametrize("case", PATHS, ids=lambda case: case[1])
@@ -217,7 +219,7 @@ OPTIONAL = {
 @pytest.mark.parametrize("option", OPTIONAL)
 def test_empty_options_are_omitted(option: str) -> None:
     value, path, expected = OPTIONAL[option]
-    component: Any = make_cluster({**PARAMS, option: value})["spec"]["componentSpecs"][0]
+    component: Any = make_cluster(to_spec(EtcdSpec, {**PARAMS, option: value}))["spec"]["componentSpecs"][0]
     without: Any = CLUSTER["spec"]["componentSpecs"][0]
     for step in path[:-1]:
         component, without = component[step], without[step]

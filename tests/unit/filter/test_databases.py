@@ -46,8 +46,7 @@ def test_entries_have_the_variables_of_the_role(engine: str) -> None:
         "take_over",
         "new_passwords",
     }
-    tasks = (ROLES / engine / "tasks/main.yml").read_text()
-    assert [key for key in KEYS[engine] if f"item.{key}" not in tasks and f"attribute='{key}'" not in tasks] == []
+    assert 'entry: "{{ item }}"' in (ROLES / engine / "tasks/main.yml").read_text()
 
 
 def test_short_form_and_list() -> None:

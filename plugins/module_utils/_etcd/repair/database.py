@@ -29,6 +29,8 @@ from ..._kubeblocks.restores import (
 from ..._kubeblocks.rules.database import Database
 from ..._module import Module
 from ..._run_lock import hold_lock
+from ..._spec.operations import RepairSpec
+from ..._spec.shared import SharedSpec
 from .given_up import set_old_data_aside
 from .observe import Observation, Observer
 from .repair import Repair, await_quorum
@@ -41,7 +43,7 @@ from .volumes import describe_volume, plan_volumes, replace_volume, require_unne
 _MAKE_ROOM = "compact the history, defragment each member, and clear the alarm"
 
 
-def repair_database(module: Module, database: Database) -> dict[str, Any]:
+def repair_database(module: Module[RepairSpec], database: Database) -> dict[str, Any]:
     """Show a plan for the repair of an etcd, and carry it out under the Lease, except in check mode.
 
     The repair sets aside the old data of given-up members, creates missing objects, replaces the requested volumes,
@@ -51,8 +53,8 @@ def repair_database(module: Module, database: Database) -> dict[str, Any]:
     were ``left_out`` because their clusters are marked. Raises ApiError, and ModuleError if there is no quorum or some
     members cannot be repaired.
     """
-    params, client = module.params, module.client()
-    observer = _make_observer(client, params, database)
+    spec, client = module.spec, module.client()
+    observer = _make_observer(client, spec, database)
     aside = _set_old_data_aside(module, client, observer)
     observation = await_quorum(module, observer)
     steps, facts = plan_steps(observation.facts)
@@ -63,17 +65,17 @@ def repair_database(module: Module, database: Database) -> dict[str, Any]:
         require_unneeded_volume(observer, observation.facts, pod)
     copies += [describe_volume(pod, size) for pod, size in volumes.items()]
     done = copies + [describe_step(step) for step in steps]
-    done += [_MAKE_ROOM] if observation.is_full or params["compact"] else []
+    done += [_MAKE_ROOM] if observation.is_full or spec.compact else []
     result = _show_plan(module, observation, steps, copies)
     if not module.check_mode and (done or find_open_problems(facts)):
         try:
-            with hold_lock(module, client, params["operator_namespace"], [params["operator_release"]]):
+            with hold_lock(module, client, spec.operator_namespace, [spec.operator_release]):
                 done, facts = _repair(module, client, observer, observation)
         finally:
             _set_old_data_aside(module, client, observer)  # again, to drop repaired members from the restore's entry
-    if params["cluster_id"] and not module.check_mode:
-        with hold_lock(module, client, params["operator_namespace"], []):
-            _settle_restore(client, params, observer, facts)
+    if spec.cluster_id and not module.check_mode:
+        with hold_lock(module, client, spec.operator_namespace, []):
+            _settle_restore(client, spec, observer, facts)
             follow_restores(module, client, [observer.database], observer.clients)
     result |= {"changed": bool(aside + done), "steps": aside + done}
     problems = find_open_problems(facts)
@@ -83,58 +85,58 @@ def repair_database(module: Module, database: Database) -> dict[str, Any]:
     return result
 
 
-def _make_observer(client: Client, params: Mapping[str, Any], database: Database) -> Observer:
+def _make_observer(client: Client, spec: RepairSpec, database: Database) -> Observer:
     """Return an Observer for the module's options, the marks and the database's last restore.
 
     Raises ModuleError if that restore was interrupted and no cluster ID is chosen.
     """
-    clients = Contexts(params).clients()
+    clients = Contexts(spec).clients()
     cluster = client.get(cluster_path(database.namespace, database.name), missing_ok=False)
-    restore = read_restore(client, params["operator_namespace"], database.key, cluster["metadata"]["uid"])
-    if restore and is_interrupted(restore) and not params["cluster_id"]:
+    restore = read_restore(client, spec.operator_namespace, database.key, cluster["metadata"]["uid"])
+    if restore and is_interrupted(restore) and not spec.cluster_id:
         raise make_interruption_error(database.key, restore)
     finished = get_finished(restore)
-    _require_recorded(client, clients, params)
-    marked = read_unavailable_contexts(client, params["operator_namespace"])
+    _require_recorded(client, clients, spec)
+    marked = read_unavailable_contexts(client, spec.operator_namespace)
     return Observer(
         clients,
         database,
-        [context for context in marked if context not in params["marked"]],
-        read_credentials(params["credentials_secret"]),
-        _read_chosen_id(params) or (finished["new_id"] if finished else ""),
+        [context for context in marked if context not in spec.marked],
+        read_credentials(spec.credentials_secret),
+        _read_chosen_id(spec) or (finished["new_id"] if finished else ""),
         unmanaged=marked,
         keeps_data=finished is not None or is_interrupted(restore),
     )
 
 
-def _read_chosen_id(params: Mapping[str, Any]) -> str:
+def _read_chosen_id(spec: RepairSpec) -> str:
     """Convert the hexadecimal option ``cluster_id`` to the decimal form that etcd returns, or "" if it is unset."""
     try:
-        return str(int(params["cluster_id"], 16)) if params["cluster_id"] else ""
+        return str(int(spec.cluster_id, 16)) if spec.cluster_id else ""
     except ValueError as problem:
-        raise ModuleError(f"cluster_id: {params['cluster_id']!r} is not a hexadecimal number.") from problem
+        raise ModuleError(f"cluster_id: {spec.cluster_id!r} is not a hexadecimal number.") from problem
 
 
-def _set_old_data_aside(module: Module, client: Client, observer: Observer) -> list[str]:
+def _set_old_data_aside(module: Module[RepairSpec], client: Client, observer: Observer) -> list[str]:
     """Set aside the old data of members that a restore has given up, and return a line for each of them.
 
     Such members must not go on with their old data when they return. Nothing is done if a person has chosen a cluster
     ID.
     """
-    params = module.params
-    if not observer.keeps_data or params["cluster_id"]:
+    spec = module.spec
+    if not observer.keeps_data or spec.cluster_id:
         return []
     members = set_old_data_aside(module, client, observer.clients)
     return [f"{member}: start it without its old data, which is kept in its volume" for member in members]
 
 
-def _settle_restore(client: Client, params: Mapping[str, Any], observer: Observer, facts: EtcdFacts) -> None:
+def _settle_restore(client: Client, spec: SharedSpec, observer: Observer, facts: EtcdFacts) -> None:
     """Write the etcd that a person has chosen into the record of restores, with the unhealthy members as given up.
 
     That may be another etcd than the last restore has made, and members that are not there yet may return with other
     data. If all members are healthy, the restore is dropped from the record.
     """
-    namespace, key = params["operator_namespace"], observer.database.key
+    namespace, key = spec.operator_namespace, observer.database.key
     restore = read_restores(client, namespace).get(key)
     if restore:
         missing = {member.pod: member.context for member in facts.members if not member.is_healthy}
@@ -142,13 +144,13 @@ def _settle_restore(client: Client, params: Mapping[str, Any], observer: Observe
         write_restore(client, namespace, key, {**settled, "emptied": []} if missing else None)
 
 
-def _require_recorded(client: Client, clients: Mapping[str, Client], params: Mapping[str, Any]) -> None:
+def _require_recorded(client: Client, clients: Mapping[str, Client], spec: RepairSpec) -> None:
     """Raise ModuleError if a marked context that is to be repaired does not lead to the recorded cluster.
 
     The function ``verify_identity`` does not check marked contexts, because usually nothing is written to them.
     """
-    record = read_record(client, params["operator_namespace"]) or {}
-    for context in params["marked"]:
+    record = read_record(client, spec.operator_namespace) or {}
+    for context in spec.marked:
         recorded = record.get(context, {}).get("uid")
         if context not in clients or not recorded or read_cluster_uid(clients[context]) != recorded:
             raise ModuleError(
@@ -157,7 +159,9 @@ def _require_recorded(client: Client, clients: Mapping[str, Client], params: Map
             )
 
 
-def _repair(module: Module, control: Client, observer: Observer, planned: Observation) -> tuple[list[str], EtcdFacts]:
+def _repair(
+    module: Module[RepairSpec], control: Client, observer: Observer, planned: Observation
+) -> tuple[list[str], EtcdFacts]:
     """Create missing objects, replace volumes, repair members and free space.
 
     Returns a line for each thing that was done, and the state after it. The members are observed again, because another
@@ -167,9 +171,9 @@ def _repair(module: Module, control: Client, observer: Observer, planned: Observ
     volumes = plan_volumes(module, control, observer, planned)
     for pod, size in volumes.items():
         replace_volume(module, control, observer, pod, size)
-        joining = Repair(module, observer, planned, await_quorum(module, observer), module.params["wait_timeout"])
+        joining = Repair(module, observer, planned, await_quorum(module, observer), module.spec.wait_timeout)
         created += [describe_volume(pod, size), *joining.run()]
-    repair = Repair(module, observer, planned, await_quorum(module, observer), module.params["wait_timeout"])
+    repair = Repair(module, observer, planned, await_quorum(module, observer), module.spec.wait_timeout)
     try:
         done = created + repair.run()
     except (ApiError, ModuleError):
@@ -177,7 +181,7 @@ def _repair(module: Module, control: Client, observer: Observer, planned: Observ
             with suppress(ApiError, ModuleError):
                 free_space(module, repair.observation)
         raise
-    if repair.observation.is_full or module.params["compact"]:
+    if repair.observation.is_full or module.spec.compact:
         done += free_space(module, repair.observation)
     return done, repair.observation.facts
 

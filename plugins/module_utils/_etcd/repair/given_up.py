@@ -83,7 +83,7 @@ def set_old_data_aside(
     ``returning`` has the contexts whose marks are about to be removed. Raises ModuleError if a member there may still
     start with old data. For other such members it only warns.
     """
-    namespace = module.params["operator_namespace"]
+    namespace = module.spec.operator_namespace
     if not read_restores(control_plane, namespace):
         return []
     with nullcontext() if module.check_mode else hold_lock(module, control_plane, namespace, []):
@@ -97,7 +97,7 @@ def _set_aside_all(
 
     Returns these members as text. Entries of deleted Clusters are dropped from the record of restores.
     """
-    namespace = module.params["operator_namespace"]
+    namespace = module.spec.operator_namespace
     databases, records, former = _read_present(control_plane, namespace)
     for key in [] if module.check_mode else former:
         write_restore(control_plane, namespace, key, None)
@@ -299,7 +299,7 @@ def require_finished_restores(
     ``have_returned`` says that the lost members vote again. Then any interrupted restore raises the error, because the
     next run of ``restore`` has to remove what is left of it.
     """
-    databases, restores, _former = _read_present(control_plane, module.params["operator_namespace"])
+    databases, restores, _former = _read_present(control_plane, module.spec.operator_namespace)
     for database in databases:
         restore = restores.get(database.key)
         if restore is None or not is_interrupted(restore):

@@ -11,6 +11,7 @@ from ..._kubeblocks.roll import get_pod_path
 from ..._kubeblocks.rules.cluster_object import get_storage
 from ..._kubeblocks.volumes import Volumes, await_volume, get_claim_path, is_size_new
 from ..._module import Module
+from ..._spec.operations import RepairSpec
 from ..etcdctl import choose_container
 from ..leader import EtcdLeaderMove
 from ..update import get_component
@@ -20,7 +21,9 @@ from .rules.state import EtcdFacts
 from .rules.volume import find_volume_obstacle
 
 
-def plan_volumes(module: Module, control: Client, observer: Observer, observation: Observation) -> dict[str, str]:
+def plan_volumes(
+    module: Module[RepairSpec], control: Client, observer: Observer, observation: Observation
+) -> dict[str, str]:
     """Return the size of the new volume for each Pod in the option ``new_volumes``, with broken members first.
 
     A member that works only gets a new volume if that is larger, so a second run changes nothing. Raises ModuleError if
@@ -28,7 +31,7 @@ def plan_volumes(module: Module, control: Client, observer: Observer, observatio
     """
     database, sizes = observer.database, {}
     members = {each.pod: each for each in observation.facts.members}
-    for pod in module.params["new_volumes"]:
+    for pod in module.spec.new_volumes:
         if pod not in members:
             raise ModuleError(
                 f"{database.key}: it has no member {pod} (it has: {', '.join(members)}). Correct the name."
@@ -44,12 +47,12 @@ def plan_volumes(module: Module, control: Client, observer: Observer, observatio
         present = (
             get_storage(existing["spec"]) if existing and not existing["metadata"].get("deletionTimestamp") else ""
         )
-        size = max(get_storage(spec), module.params["storage"], key=parse_size)
+        size = max(get_storage(spec), module.spec.storage, key=parse_size)
         if parse_size(size) <= parse_size(present) and members[pod].is_healthy:
             module.display(f"{pod}: it works, and keeps its volume of {size}. For a larger one, increase etcd_storage")
         else:
             sizes[pod] = size
-        if size != get_storage(spec) and members.keys() - {*module.params["new_volumes"]}:
+        if size != get_storage(spec) and members.keys() - {*module.spec.new_volumes}:
             raise ModuleError(
                 f"{database.key}: all volumes must grow to {size}. Set repair_new_volumes={','.join(members)}"
             )

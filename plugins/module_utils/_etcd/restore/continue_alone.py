@@ -34,17 +34,17 @@ def continue_alone(target: RestoredDatabase) -> dict[str, Any]:
     and a ``summary``. Raises ModuleError if the restore is refused, and then gives nothing up. Later failures raise
     ApiError or ModuleError.
     """
-    if not target.module.params["give_up"]:
+    if not target.module.spec.give_up:
         _wait_for_members(target)
     with target.locked():
         restore = read_restore(target.control_plane, target.namespace, target.key, target.uid)
         view = _await_source(target, restore) if restore and is_interrupted(restore) else target.read_view()
         working = [voter for voter in view.voters if voter.state == QUORUM]
         finished = get_finished(restore)
-        if working and _is_known(restore, working[0], target.module.params["give_up"]):
+        if working and _is_known(restore, working[0], target.module.spec.give_up):
             return _finish(target, view, working, restore)
         former = finished["given_up"] if finished else ()
-        findings = check_restore(target.key, view.voters, target.module.params["give_up"], former)
+        findings = check_restore(target.key, view.voters, target.module.spec.give_up, former)
         survivor = choose_survivor(view.voters)
         if findings or survivor is None:
             raise ModuleError(_format_refusal(target.key, survivor, findings))
@@ -63,7 +63,7 @@ def _await_source(target: RestoredDatabase, interrupted: Restore) -> MembersView
     without data, its own data is put back. A timeout is no error.
     """
     source = interrupted["source"]
-    if target.module.check_mode or source in target.module.params["give_up"]:
+    if target.module.check_mode or source in target.module.spec.give_up:
         return target.read_view()
     views = list[MembersView]()
 
@@ -104,7 +104,7 @@ def _wait_for_members(target: RestoredDatabase) -> None:
         has_quorum = any(voter.state == QUORUM for voter in voters)
         return [] if has_quorum else [f"{voter}: {voter.reason}" for voter in voters if voter.reason] or ["no quorum"]
 
-    timeout = 0 if target.module.check_mode else target.module.params["wait_timeout"]
+    timeout = 0 if target.module.check_mode else target.module.spec.wait_timeout
     wait_until(missing, timeout, target.module.display, subject=f"{target.key}: waiting for its members", pause=5)
 
 
@@ -156,7 +156,7 @@ def _restore(target: RestoredDatabase, survivor: Voter, view: MembersView, befor
     restore, if some of its members are not repaired yet. Raises ModuleError if the lost members return in time, and the
     old etcd goes on.
     """
-    pod, timeout = view.pods[survivor.pod], target.module.params["timeout"]
+    pod, timeout = view.pods[survivor.pod], target.module.spec.timeout
     target.require_identity([pod])
     others = [name for name in target.database.pods if name != survivor.pod]
     restore: Restore = {

@@ -20,6 +20,7 @@ from ..._kubeblocks.marks import read_unavailable_contexts
 from ..._kubeblocks.rules.database import Database
 from ..._module import Module
 from ..._run_lock import hold_lock
+from ..._spec.operations import RestoreSpec
 from ..etcdctl import SHORT_GRACE, MemberPod
 from ..rules.backup_source import find_space_problem
 from ..volume import read_sizes
@@ -34,7 +35,7 @@ START_SECONDS = 300  # until restarted members have a quorum; Kubernetes may wai
 class RestoredDatabase:
     """Hold the etcd that is being restored and the clients of its clusters, with the checks that restores share."""
 
-    module: Module
+    module: Module[RestoreSpec]
     control_plane: Client
     clients: Mapping[str, Client]  # the clients of all contexts
     database: Database
@@ -43,17 +44,15 @@ class RestoredDatabase:
     prefixes: Sequence[str]  # the key prefixes of the databases that use this etcd as their coordinator
 
     @classmethod
-    def from_module(cls, module: Module, database: Database, prefixes: Sequence[str]) -> RestoredDatabase:
+    def from_module(cls, module: Module[RestoreSpec], database: Database, prefixes: Sequence[str]) -> RestoredDatabase:
         """Return the target of a restore, with the module's clients and the UID of the database's Cluster.
 
         Raises ApiError if the Cluster cannot be read.
         """
-        params, client = module.params, module.client()
-        clients = Contexts(params).clients()
+        spec, client = module.spec, module.client()
+        clients = Contexts(spec).clients()
         cluster = client.get(cluster_path(database.namespace, database.name), missing_ok=False)
-        return cls(
-            module, client, clients, database, params["operator_namespace"], cluster["metadata"]["uid"], prefixes
-        )
+        return cls(module, client, clients, database, spec.operator_namespace, cluster["metadata"]["uid"], prefixes)
 
     @property
     def key(self) -> str:
@@ -87,7 +86,7 @@ class RestoredDatabase:
 
     def add_credentials(self, pod: MemberPod) -> MemberPod:
         """Return the same Pod with the user of etcd from the Secret in the option ``credentials_secret``, if any."""
-        return replace(pod, credentials=read_credentials(self.module.params["credentials_secret"]))
+        return replace(pod, credentials=read_credentials(self.module.spec.credentials_secret))
 
     def require_space(self, pod: MemberPod, size: int = 0) -> None:
         """Raise ModuleError unless a member's volume has room for a snapshot and for the data restored from it.

@@ -37,9 +37,9 @@ def restore_backup(target: RestoredDatabase) -> dict[str, Any]:
     """
     module = target.module
     database = target.database
-    store = open_store(module.params)
+    store = open_store(module.spec)
     own_key = make_database_key(database.namespace, database.name, database.component)
-    backup = find_backup(store, module.params["backup"], own_key)
+    backup = find_backup(store, module.spec.backup, own_key)
     with target.locked():
         view = target.read_view()
         earlier = read_restore(target.control_plane, target.namespace, target.key, target.uid)
@@ -111,7 +111,7 @@ def _restore(
         "finished": False,
     }
     write_restore(target.control_plane, target.namespace, target.key, restore)
-    timeout = target.module.params["timeout"]
+    timeout = target.module.spec.timeout
 
     def replace(name: str) -> None:
         """Put the restored data in place in one member, unless its etcd has already used that data.
@@ -137,7 +137,7 @@ def _prepare(
     target: RestoredDatabase, pods: Mapping[str, MemberPod], path: Path, backup: Backup, restore: Restore
 ) -> None:
     """Send the snapshot to each member and restore it next to the member's data, unless an earlier run has."""
-    timeout, token = target.module.params["timeout"], restore["token"]
+    timeout, token = target.module.spec.timeout, restore["token"]
     lacking = {name: pod for name, pod in pods.items() if member_data.read_progress(pod, token) in (NONE, OUTDATED)}
 
     def prepare(name: str) -> None:
@@ -155,7 +155,7 @@ def _clean_volumes(target: RestoredDatabase, pods: Mapping[str, MemberPod]) -> N
         if member_data.read_progress(pods[name]) != NONE:
             member_data.clean_volume(pods[name])
 
-    _do_for_all(target, pods, clean, target.module.params["timeout"])
+    _do_for_all(target, pods, clean, target.module.spec.timeout)
 
 
 def _do_for_all(

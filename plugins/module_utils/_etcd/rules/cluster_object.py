@@ -17,6 +17,7 @@ from ..._kubeblocks.rules.agreement import make_id
 from ..._kubeblocks.rules.cluster_object import get_member_service, get_storage, make_claim, make_placed_cluster
 from ..._kubeblocks.rules.database import UNIQUE, UNIQUE_KEY
 from ..._kubeblocks.rules.tls import CERTIFICATE, KEY, SIGNERS, get_files_name
+from ..._spec.etcd import EtcdSpec
 
 ETCD = "etcd"  # name of the engine, and prefix of its ComponentDefinitions
 # With this annotation, a Service only exists in the cluster of its member. Otherwise KubeBlocks would copy the Service
@@ -30,28 +31,28 @@ _METADATA_VARIABLE = "POD_METADATA_ID"
 _SERVICE_TYPES = {MESH: "ClusterIP", LOAD_BALANCER: "LoadBalancer"}
 
 
-def make_cluster(params: Mapping[str, Any]) -> dict[str, Any]:
+def make_cluster(spec: EtcdSpec) -> dict[str, Any]:
     """Return the Cluster of an etcd for a module's options.
 
     It has the placement in the given order, and a peer Service for each member.
     """
     component = {
         "name": "etcd",
-        "componentDef": params["definition"],
-        "replicas": params["replicas"],
-        "volumeClaimTemplates": [make_claim(params["storage"], params["storage_class"])],
-        "services": [_make_peer_service(params)],
+        "componentDef": spec.definition,
+        "replicas": spec.replicas,
+        "volumeClaimTemplates": [make_claim(spec.storage, spec.storage_class)],
+        "services": [_make_peer_service(spec)],
     }
-    if params["version"]:
-        component["serviceVersion"] = params["version"]
-    if params["resources"]:
-        component["resources"] = params["resources"]
-    if params["tls"]:
-        secret = {"namespace": params["namespace"], "name": get_files_name(params["name"])}
+    if spec.version:
+        component["serviceVersion"] = spec.version
+    if spec.resources:
+        component["resources"] = spec.resources
+    if spec.tls:
+        secret = {"namespace": spec.namespace, "name": get_files_name(spec.name)}
         keys = {"ca": SIGNERS, "cert": CERTIFICATE, "key": KEY}
         component |= {"tls": True, "issuer": {"name": "UserProvided", "secretRef": secret | keys}}
-    names = (params["namespace"], params["name"])
-    return make_placed_cluster(*names, params["placement"], params["termination_policy"], component)
+    names = (spec.namespace, spec.name)
+    return make_placed_cluster(*names, spec.placement, spec.termination_policy, component)
 
 
 def add_pod_settings(cluster: dict[str, Any], settings: Mapping[str, Any]) -> None:
@@ -118,15 +119,13 @@ def has_tls(cluster: Mapping[str, Any]) -> bool:
     return any(each.get("tls") for each in cluster["spec"].get("componentSpecs") or [] if each["name"] == ETCD)
 
 
-def _make_peer_service(params: Mapping[str, Any]) -> dict[str, Any]:
+def _make_peer_service(spec: EtcdSpec) -> dict[str, Any]:
     """Return the entry of a Cluster that gives each member a Service through which the others reach it."""
-    exposure, annotations_option = params["peer_exposure"], params["peer_annotations"]
+    exposure, annotations_option = spec.peer_exposure, spec.peer_annotations
     if exposure == MESH:
         annotations = GLOBAL_SERVICE if annotations_option is None else annotations_option
     else:
-        annotations = (
-            make_annotations(params["peer_clouds"], params["peer_scope"], annotations_option or {}) | _UNIQUE_SERVICE
-        )
+        annotations = make_annotations(spec.peer_clouds, spec.peer_scope, annotations_option or {}) | _UNIQUE_SERVICE
     return {
         "name": "peer",
         "podService": True,

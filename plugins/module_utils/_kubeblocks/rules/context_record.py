@@ -12,6 +12,7 @@ from typing import Any
 
 from ..._context_names import RECORD_CONFIG_MAP
 from ..._findings.finding import Finding
+from ..._spec.shared import ContextSpec
 
 CONTROL_PLANE_ANNOTATION = "kubeblocks.multicluster/control-plane"
 
@@ -257,19 +258,17 @@ def find_shared_cas(identities: Mapping[str, ContextIdentity]) -> set[str]:
     return {ca_hash for ca_hash, uids in clusters.items() if len(uids) > 1}
 
 
-def list_possible_control_planes(contexts: Iterable[Mapping[str, Any]]) -> list[str]:
+def list_possible_control_planes(contexts: Iterable[ContextSpec]) -> list[str]:
     """Return the names of the data planes that the inventory allows to be the control plane's own cluster."""
-    return [context["name"] for context in contexts if context.get("may_be_control_plane")]
+    return [context.name for context in contexts if context.may_be_control_plane]
 
 
-def find_control_plane_data_plane(
-    contexts: Mapping[str, Mapping[str, Any]], facts: Mapping[str, Mapping[str, Any]]
-) -> str:
+def find_control_plane_data_plane(contexts: Mapping[str, ContextSpec], facts: Mapping[str, Mapping[str, Any]]) -> str:
     """Return the name of the data plane that is the control plane's own cluster, or "" if there is none.
 
     Only a data plane counts for which the inventory allows this. ``facts`` maps each name to an entry with ``uid``.
     """
-    control = next((name for name, context in contexts.items() if context["plane"] == "control"), "")
+    control = next((name for name, context in contexts.items() if context.plane == "control"), "")
     uid = facts.get(control, {}).get("uid")
     matching = [
         name
@@ -280,7 +279,7 @@ def find_control_plane_data_plane(
 
 
 def get_operator_endpoints(
-    contexts: Mapping[str, Mapping[str, Any]], facts: Mapping[str, Mapping[str, Any]]
+    contexts: Mapping[str, ContextSpec], facts: Mapping[str, Mapping[str, Any]]
 ) -> dict[str, Mapping[str, str]]:
     """Return by context the ``server`` and the ``ca`` (base64) with which the operator reaches each data plane.
 
@@ -290,11 +289,11 @@ def get_operator_endpoints(
     """
     own = find_control_plane_data_plane(contexts, facts)
     is_control_plane_unreachable = not any(
-        facts.get(name, {}).get("uid") for name, context in contexts.items() if context["plane"] == "control"
+        facts.get(name, {}).get("uid") for name, context in contexts.items() if context.plane == "control"
     )
     undecided = list_possible_control_planes(contexts.values()) if is_control_plane_unreachable else []
     return {
-        context["context"]: facts[name]["in_cluster_endpoint" if name == own else "api_endpoint"]
+        context.context: facts[name]["in_cluster_endpoint" if name == own else "api_endpoint"]
         for name, context in contexts.items()
-        if context["plane"] == "data" and name not in undecided and facts.get(name, {}).get("api_endpoint")
+        if context.plane == "data" and name not in undecided and facts.get(name, {}).get("api_endpoint")
     }

@@ -6,44 +6,44 @@ The functions are pure.
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
-from typing import Any
+from collections.abc import Sequence
 
 from ..._context_names import is_valid_name
 from ..._findings.finding import Finding
 from ..._kube.networks import find_server_problem
+from ..._spec.shared import ContextSpec
 
 
-def check_inventory(contexts: Sequence[Mapping[str, Any]]) -> list[Finding]:
+def check_inventory(contexts: Sequence[ContextSpec]) -> list[Finding]:
     """Return a fatal finding for each mistake in the groups, names and server addresses of the inventory.
 
     Each entry of ``contexts`` has ``name`` (the host), ``context`` (its name in KubeBlocks) and ``plane`` ("control" or
     "data"). It may also have ``operator_name`` (the requested name in KubeBlocks), ``server``, ``kubeconfig`` and
     ``kubeconfig_context``.
     """
-    control = [context["name"] for context in contexts if context["plane"] == "control"]
-    data = [context["name"] for context in contexts if context["plane"] == "data"]
+    control = [context.name for context in contexts if context.plane == "control"]
+    data = [context.name for context in contexts if context.plane == "data"]
     findings = _check_control_plane(control, data)
     findings += [
         _refuse_requested_name(context)
         for context in contexts
-        if context.get("operator_name") not in (None, "", context["context"])
+        if context.operator_name not in (None, "", context.context)
     ]
     findings += [
         Finding(
             "inventory.server",
-            context["name"],
-            f"kubeblocks_server is {context['server']!r}: {problem}",
+            context.name,
+            f"kubeblocks_server is {context.server!r}: {problem}",
             "the operator could not connect to this cluster",
             "Set it to https://host:port, with an IPv6 address in brackets",
         )
         for context in contexts
-        if (problem := find_server_problem(context.get("server") or ""))
+        if (problem := find_server_problem(context.server or ""))
     ]
     findings += [
         finding
         for position, context in enumerate(contexts)
-        if context["name"] not in control
+        if context.name not in control
         for finding in _check_duplicate(context, contexts[:position])
     ]
     if not data:
@@ -87,40 +87,41 @@ def _check_control_plane(control: Sequence[str], data: Sequence[str]) -> list[Fi
     return findings
 
 
-def _check_duplicate(context: Mapping[str, Any], others: Sequence[Mapping[str, Any]]) -> list[Finding]:
+def _check_duplicate(context: ContextSpec, others: Sequence[ContextSpec]) -> list[Finding]:
     """Return a fatal finding if a host shares its name in KubeBlocks, or its kubeconfig context, with another."""
-    if any(context["context"] == other["context"] for other in others):
-        message = f"another host has the same name {context['context']!r} in KubeBlocks"
+    if any(context.context == other.context for other in others):
+        message = f"another host has the same name {context.context!r} in KubeBlocks"
         impact = "KubeBlocks identifies clusters by this name"
         remediation = "Set kubeblocks_name for one of them"
     elif any(_get_source(context) == _get_source(other) for other in others):
-        message = f"another host uses the same context {context['kubeconfig_context']!r}"
+        message = f"another host uses the same context {context.kubeconfig_context!r}"
         impact = "one host is one context"
         remediation = "Set kubeblocks_context. If it is the control plane's own cluster, add a second context for it"
     else:
         return []
-    return [Finding("inventory.context_duplicate", context["name"], message, impact, remediation)]
+    return [Finding("inventory.context_duplicate", context.name, message, impact, remediation)]
 
 
-def _get_source(context: Mapping[str, Any]) -> tuple[str, str]:
+def _get_source(context: ContextSpec) -> tuple[str, str]:
     """Return the path of a context's kubeconfig, or "" for the default, and the name of the context there."""
-    return context.get("kubeconfig") or "", context.get("kubeconfig_context") or context["context"]
+    return context.kubeconfig or "", context.kubeconfig_context or context.context
 
 
-def _refuse_requested_name(context: Mapping[str, Any]) -> Finding:
+def _refuse_requested_name(context: ContextSpec) -> Finding:
     """Return the finding for a ``kubeblocks_name`` that is invalid, or is not the name that KubeBlocks uses."""
-    requested, used = context["operator_name"], context["context"]
+    requested = context.operator_name or ""
+    used = context.context
     if not is_valid_name(requested):
         return Finding(
             "inventory.context_name",
-            context["name"],
+            context.name,
             f"kubeblocks_name is {requested!r}",
             "the name becomes a label, which has up to 63 letters, digits, '.', '_' and '-', and no sign at its ends",
             f"Remove kubeblocks_name, or set it to a name like {used}",
         )
     return Finding(
         "inventory.context_renamed",
-        context["name"],
+        context.name,
         f"kubeblocks_name is {requested!r}, but KubeBlocks knows this cluster as {used!r}",
         "KubeBlocks would no longer find the members in this cluster",
         f"Set kubeblocks_name to {used}, or remove it",

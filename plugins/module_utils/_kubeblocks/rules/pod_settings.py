@@ -12,18 +12,10 @@ from typing import Any
 
 from ..._findings.finding import Finding
 from ..._kube.pod_template import METADATA
+from ..._spec.shared import PodOptions
 from .operator import get_pull_secrets
 
 PodSettings = dict[str, Any]  # fields of a Pod's spec, and METADATA
-# Keep in sync with plugins/doc_fragments/_pods.py.
-POD_OPTIONS: dict[str, Any] = {
-    "pull_secrets": {"type": "list", "elements": "str", "default": [], "no_log": False},
-    "tolerations": {"type": "list", "elements": "dict", "default": []},
-    "node_selector": {"type": "dict", "default": {}},
-    "priority_class": {"type": "str", "default": ""},
-    "pod_labels": {"type": "dict", "default": {}},
-    "pod_annotations": {"type": "dict", "default": {}},
-}
 
 _COPIED_FIELDS = ("imagePullSecrets", "nodeSelector", "priorityClassName", "serviceAccountName", "tolerations")
 # In other clusters, the other fields may name something that does not exist.
@@ -56,17 +48,17 @@ def make_settings_from_values(values: Mapping[str, Any]) -> PodSettings:
     return copy_pod_settings({**spec, "imagePullSecrets": _make_references(get_pull_secrets(values))})
 
 
-def make_pod_settings(options: Mapping[str, Any]) -> PodSettings:
+def make_pod_settings(options: PodOptions) -> PodSettings:
     """Return the settings of a Pod in a data plane, from the module options that POD_OPTIONS lists.
 
     Settings that are empty are left out.
     """
     settings = {
-        METADATA: make_pod_metadata(options["pod_labels"], options["pod_annotations"]),
-        "imagePullSecrets": _make_references(options["pull_secrets"]),
-        "tolerations": [dict(each) for each in options["tolerations"]],
-        "nodeSelector": _format_values(options["node_selector"]),
-        "priorityClassName": options["priority_class"],
+        METADATA: make_pod_metadata(options.pod_labels, options.pod_annotations),
+        "imagePullSecrets": _make_references(options.pull_secrets),
+        "tolerations": [dict(each) for each in options.tolerations],
+        "nodeSelector": _format_values(options.node_selector),
+        "priorityClassName": options.priority_class,
     }
     return {field: value for field, value in settings.items() if value}
 
@@ -80,9 +72,7 @@ def make_pod_metadata(labels: Mapping[str, Any], annotations: Mapping[str, Any])
     return {kind: _format_values(entries) for kind, entries in kinds.items() if entries}
 
 
-def adapt_pod_settings(
-    operator: Mapping[str, Any], options: Mapping[str, Any], *, in_control_plane: bool
-) -> PodSettings:
+def adapt_pod_settings(operator: Mapping[str, Any], options: PodOptions, *, in_control_plane: bool) -> PodSettings:
     """Return the settings of a temporary Pod, by merging the operator's Pod settings with the user's.
 
     ``options`` has the user's POD_OPTIONS, which are meant for data planes. In the control plane the Pod gets all
@@ -118,14 +108,14 @@ def changes_members(settings: Mapping[str, Any]) -> bool:
     return any(field != "imagePullSecrets" for field in settings)
 
 
-def check_pod_metadata(context: str, options: Mapping[str, Any]) -> list[Finding]:
+def check_pod_metadata(context: str, options: PodOptions) -> list[Finding]:
     """Return a fatal finding for each invalid or reserved Pod label or annotation in the module options.
 
     A Cluster takes any text, and Kubernetes would only refuse the new Pod of a member when the old Pod is gone.
     """
     findings: list[Finding] = []
-    for option in ("pod_labels", "pod_annotations"):
-        for key, value in options[option].items():
+    for option, entries in (("pod_labels", options.pod_labels), ("pod_annotations", options.pod_annotations)):
+        for key, value in entries.items():
             if cure := _find_cure(str(key), value, is_label=option == "pod_labels"):
                 message = f"kubeblocks_{option} cannot have this entry for {key!r}"
                 findings.append(Finding("pods.metadata", context, message, "Pods would not work with it", cure))

@@ -24,6 +24,7 @@ from ..._guard.report import MemberReport
 from ..._kube.quantities import parse_size
 from ..._kubeblocks.rules.agreement import make_id
 from ..._report import DAY, describe_duration, format_size, make_line
+from ..._spec.postgresql import BackupSettings
 from .parameters import Problem
 from .roles import show
 from .settings import ARCHIVE_COMMAND
@@ -42,15 +43,15 @@ _LATE_SECONDS = 60  # for which a WAL file may wait to be archived
 _OLD_SECONDS = 2 * DAY
 
 
-def is_requested(backup: Mapping[str, Any] | None) -> bool:
+def is_requested(backup: BackupSettings) -> bool:
     """Return whether the option ``backup`` asks for backups of a PostgreSQL.
 
     That takes a Secret or a key file besides the bucket, because a bucket alone may be meant for etcd.
     """
-    return bool(backup and backup["s3"] and (backup["s3"]["secret"] or backup["key_file"]))
+    return bool(backup.s3 and (backup.s3.secret or backup.key_file))
 
 
-def check_backup_options(name: str, backup: Mapping[str, Any], key: str, setup: Setup) -> list[Finding]:
+def check_backup_options(name: str, backup: BackupSettings, key: str, setup: Setup) -> list[Finding]:
     """Return a refusal for each option with which the backups of the database ``name`` could not work.
 
     ``key`` is the encryption key, as it was read from its file.
@@ -59,23 +60,23 @@ def check_backup_options(name: str, backup: Mapping[str, Any], key: str, setup: 
     return [Finding("postgresql.option", name, *texts) for texts in problems]
 
 
-def _find_store_problems(backup: Mapping[str, Any], key: str) -> Iterator[Problem]:
+def _find_store_problems(backup: BackupSettings, key: str) -> Iterator[Problem]:
     """Yield the problems of the encryption key, the name of the Secret, the bucket and the schedule."""
-    s3, impact = backup["s3"], "there would be no backups"
+    s3, impact = backup.bucket, "there would be no backups"
     if len(key) < _KEY_LENGTH or not key.isprintable():
         message = f"postgresql_backup_key_file is not a file with one line of {_KEY_LENGTH} characters or more"
         cure = "Get the key of its backups. For the first ones, make it with openssl rand -hex 24, and keep a copy"
         yield message, "backups are encrypted with it, and nobody can read them without it", cure
-    if not re.fullmatch(f"({_NAME}/)?{_NAME}", s3["secret"] or ""):
+    if not re.fullmatch(f"({_NAME}/)?{_NAME}", s3.secret or ""):
         cure = f"Set it to a Secret in the control plane with {' and '.join(CREDENTIALS)}, as name or namespace/name"
         yield "backup_s3 has no valid secret", impact, cure
-    if not re.fullmatch(f"{_PART}/({_PART}/)*({_PART})?", f"{s3['bucket']}/{s3['prefix']}", re.ASCII):
+    if not re.fullmatch(f"{_PART}/({_PART}/)*({_PART})?", f"{s3.bucket}/{s3.prefix}", re.ASCII):
         cure = "Use letters, digits, dots and dashes, and single slashes between the folders of the prefix"
-        yield f"backup_s3 has the bucket {s3['bucket']!r} and the prefix {s3['prefix']!r}", impact, cure
-    if backup["hour"] not in range(24):
-        yield f"postgresql_backup_hour is {backup['hour']}", impact, "Use 0 to 23"
-    if not 0 <= backup["keep_days"] < math.inf:
-        yield f"backup_keep_days is {backup['keep_days']:g}", "all backups could be deleted", "Use 0 to keep all"
+        yield f"backup_s3 has the bucket {s3.bucket!r} and the prefix {s3.prefix!r}", impact, cure
+    if backup.hour not in range(24):
+        yield f"postgresql_backup_hour is {backup.hour}", impact, "Use 0 to 23"
+    if not 0 <= backup.keep_days < math.inf:
+        yield f"backup_keep_days is {backup.keep_days:g}", "all backups could be deleted", "Use 0 to keep all"
 
 
 def _find_setup_problems(setup: Setup) -> Iterator[Problem]:
@@ -90,23 +91,28 @@ def _find_setup_problems(setup: Setup) -> Iterator[Problem]:
         yield f"{message} {format_size(_LEAST_MEMORY)}", "it would be killed", "Raise it in postgresql_resources"
 
 
-def get_folder(backup: Mapping[str, Any], key: str) -> str:
+def get_folder(backup: BackupSettings, key: str) -> str:
     """Return the folder in the bucket for the database ``key``, which is ``namespace/name``.
 
     The folder has one archive for each database that has had this name.
     """
-    return f"{backup['s3']['prefix']}postgresql/{key}"
+    return f"{backup.bucket.prefix}postgresql/{key}"
 
 
-def make_store_settings(backup: Mapping[str, Any], archive: str, secret: Mapping[str, str], key: str, ca: str) -> str:
+def make_store_settings(backup: BackupSettings, archive: str, secret: Mapping[str, str], key: str, ca: str) -> str:
     """Return the JSON with which _guard/backup/store.py reaches the store and encrypts the backups.
 
     Never print the result, because it has the credentials and the encryption ``key``. ``archive`` is the folder of the
     archive in the bucket, ``secret`` is the content of the user's Secret with the credentials, and ``ca`` is the CA
     certificate of the store, or empty.
     """
-    settings = {name: backup["s3"][name] or "" for name in ("bucket", "endpoint_url", "region", "addressing_style")}
-    settings |= {"hour": backup["hour"], "place": make_id(_get_place(backup))}
+    settings: dict[str, Any] = {
+        "bucket": backup.bucket.bucket,
+        "endpoint_url": backup.bucket.endpoint_url or "",
+        "region": backup.bucket.region or "",
+        "addressing_style": backup.bucket.addressing_style or "",
+    }
+    settings |= {"hour": backup.hour, "place": make_id(_get_place(backup))}
     settings |= {name: secret[each].strip() for each, name in CREDENTIALS.items()}
     return json.dumps({**settings, "archive": archive, "key": key, "ca": ca}, sort_keys=True)
 
@@ -151,16 +157,16 @@ def check_earlier_archives(key: str, archives: Sequence[str]) -> list[Finding]:
     ]
 
 
-def _get_place(backup: Mapping[str, Any]) -> str:
+def _get_place(backup: BackupSettings) -> str:
     """Return the address of the backups as ``endpoint/bucket/prefix``, without a scheme or credentials."""
-    s3 = backup["s3"]
-    endpoint = re.sub(r"^\w+://([^/]*@)?", "", s3["endpoint_url"] or "").rstrip("/")
-    return "/".join(filter(None, [endpoint, s3["bucket"], s3["prefix"]]))
+    s3 = backup.bucket
+    endpoint = re.sub(r"^\w+://([^/]*@)?", "", s3.endpoint_url or "").rstrip("/")
+    return "/".join(filter(None, [endpoint, s3.bucket, s3.prefix]))
 
 
-def record_store(setup: Setup, backup: Mapping[str, Any]) -> Setup:
+def record_store(setup: Setup, backup: BackupSettings) -> Setup:
     """Return this setup with the place and the retention of the option ``backup``."""
-    return replace(setup, backup_place=_get_place(backup), backup_keep_days=backup["keep_days"])
+    return replace(setup, backup_place=_get_place(backup), backup_keep_days=backup.keep_days)
 
 
 def record_store_change(existing: Setup, requested: Setup) -> Setup:

@@ -8,25 +8,22 @@ from __future__ import annotations
 
 import json
 from collections.abc import Mapping, Sequence
-from dataclasses import asdict, dataclass, field
+from dataclasses import asdict, dataclass, field, fields
 from typing import Any
 
 from ..._guard.places import KEEP_DAYS, KEEP_PLACE
 from ..._kube.errors import ModuleError
 from ..._kube.quantities import parse_size
 from ..._kubeblocks.rules.agreement import make_id
-from ..._kubeblocks.rules.pod_settings import POD_OPTIONS, PodSettings, make_pod_settings
+from ..._kubeblocks.rules.pod_settings import PodSettings, make_pod_settings
+from ..._spec.option import list_options, make_spec
+from ..._spec.postgresql import PostgresqlSpec
+from ..._spec.shared import PodOptions
 from .parameters import get_memory, make_parameters
 from .settings import ARCHIVING, make_settings
 
 DEFINITION = "multicluster-patroni-"
 ANNOTATION = "kubeblocks.multicluster/postgresql"
-# The options of the module that are in a Setup.
-OPTIONS = (
-    *("etcd", "version", "storage_class", "storage", "resources"),
-    *("image", "proxy_image", "proxy_resources", "parameters", "failover_seconds", "primary", "pool_size"),
-    *("drain_seconds", *POD_OPTIONS),
-)
 
 
 @dataclass(frozen=True)
@@ -90,7 +87,7 @@ class Setup:
     @property
     def pod_settings(self) -> PodSettings:
         """Return the settings that all Pods of the database get, such as tolerations and labels."""
-        return make_pod_settings(vars(self))
+        return make_pod_settings(make_spec(PodOptions, vars(self)))
 
     @property
     def definitions(self) -> str:
@@ -131,6 +128,15 @@ class Setup:
 
     def __str__(self) -> str:
         return json.dumps(asdict(self), sort_keys=True)
+
+
+def select_settings(spec: PostgresqlSpec) -> dict[str, Any]:
+    """Return the fields of a setup that have the name of an option, with the values of those options.
+
+    The field ``restore`` is left out, because it has what was chosen from the bucket, and not what was asked for.
+    """
+    names = {each.name for each in fields(Setup)} & list_options(PostgresqlSpec).keys() - {"restore"}
+    return {name: getattr(spec, name) for name in names}
 
 
 def get_setup(body: Mapping[str, Any]) -> Setup:

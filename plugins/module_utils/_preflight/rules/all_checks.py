@@ -33,6 +33,8 @@ from ..._kubeblocks.rules.placement import (
 )
 from ..._kubeblocks.rules.pod_settings import changes_members, check_pod_metadata, make_pod_settings
 from ..._kubeblocks.rules.tokens import check_operator_tokens, check_renewal_permission, check_token_renewal
+from ..._spec.checks import PlannedDatabase, PreflightSpec
+from ..._spec.shared import ClientsSpec, ContextSpec
 from . import versions
 from .all_pods import check_pods, check_sum
 from .cluster import (
@@ -72,7 +74,7 @@ from .releases import check_installed_operators, check_releases
 
 
 def run_all_checks(
-    params: Mapping[str, Any],
+    spec: PreflightSpec,
     facts: Mapping[str, ContextFacts],
     tool_problems: Sequence[Mapping[str, str]],
     engines: Mapping[str, EngineRules],
@@ -83,46 +85,46 @@ def run_all_checks(
     problems with helm, charts and CRDs on the Ansible host. Within one check, the findings have the order of the
     inventory.
     """
-    contexts = {context["name"]: context for context in params["contexts"]}
-    findings = check_tools(tool_problems) + check_pod_metadata("inventory", params)
+    contexts = {context.name: context for context in spec.contexts}
+    findings = check_tools(tool_problems) + check_pod_metadata("inventory", spec)
     findings += _check_identities(contexts, facts)
     endpoints = get_operator_endpoints(contexts, facts)
     own_data_plane = find_control_plane_data_plane(contexts, facts)
     marked = [context for context_facts in facts.values() for context in context_facts.get("marked", [])]
     findings += check_marked_control_plane(
-        own_data_plane, contexts[own_data_plane]["context"] if own_data_plane else "", marked
+        own_data_plane, contexts[own_data_plane].context if own_data_plane else "", marked
     )
-    names = {context["context"]: name for name, context in contexts.items()}
+    names = {context.context: name for name, context in contexts.items()}
     findings += _check_taken_names(names, _get_control_plane(contexts, facts))
     for name, context_facts in facts.items():
-        findings += _check_context(contexts[name], context_facts, params, endpoints)
+        findings += _check_context(contexts[name], context_facts, spec, endpoints)
         findings += (
             marks.check_marks(name, context_facts["marks"], context_facts["disabled_contexts"], names)
             if "disabled_contexts" in context_facts
             else []
         )
-    findings += _check_crds(contexts, facts, params) + _check_line(facts, params)
-    findings += _check_all_contexts(contexts, facts, params)
-    findings += _check_load_balancers(contexts, facts, params) + _check_sums(contexts, facts, params["databases"])
-    return sort_by_severity(findings + _check_failure_domains(contexts, facts, params, engines))
+    findings += _check_crds(contexts, facts, spec) + _check_line(facts, spec)
+    findings += _check_all_contexts(contexts, facts, spec)
+    findings += _check_load_balancers(contexts, facts, spec) + _check_sums(contexts, facts, spec.databases)
+    return sort_by_severity(findings + _check_failure_domains(contexts, facts, spec, engines))
 
 
-def _check_identities(contexts: Mapping[str, Any], facts: Mapping[str, ContextFacts]) -> list[Finding]:
+def _check_identities(contexts: Mapping[str, ContextSpec], facts: Mapping[str, ContextFacts]) -> list[Finding]:
     """Check that each context leads to the right cluster.
 
     The identities are compared with each other, with the record of contexts, and with the control plane that each data
     plane names in its annotation.
     """
     answered = {name: observed for name, observed in facts.items() if not observed["error"] and observed["uid"]}
-    planes = {name: context["plane"] for name, context in contexts.items()}
+    planes = {name: context.plane for name, context in contexts.items()}
     may_be_control_plane = list_possible_control_planes(contexts.values())
     findings = check_duplicate_clusters(
         {name: observed["uid"] for name, observed in answered.items()}, planes, may_be_control_plane
     )
     control = next(name for name, plane in planes.items() if plane == "control")
     record = answered.get(control, {}).get("record")
-    observed = {name: {"context": contexts[name]["context"], "uid": entry["uid"]} for name, entry in answered.items()}
-    findings += check_recorded_clusters(observed, record or {}, contexts[control]["context"], may_be_control_plane)
+    observed = {name: {"context": contexts[name].context, "uid": entry["uid"]} for name, entry in answered.items()}
+    findings += check_recorded_clusters(observed, record or {}, contexts[control].context, may_be_control_plane)
     named_uids = {
         name: entry.get("named_control_plane", "") for name, entry in answered.items() if planes[name] == "data"
     }
@@ -137,34 +139,34 @@ def _check_taken_names(names: Mapping[str, str], control: Mapping[str, Any]) -> 
     return check_taken_names(names, find_former_clusters(marks, {}, list(marks)), missing)
 
 
-def _get_control_plane(contexts: Mapping[str, Any], facts: Mapping[str, ContextFacts]) -> ContextFacts:
+def _get_control_plane(contexts: Mapping[str, ContextSpec], facts: Mapping[str, ContextFacts]) -> ContextFacts:
     """Return the facts of the control plane, which are empty if it did not respond."""
     control_planes = (
         context_facts
         for name, context_facts in facts.items()
-        if contexts[name]["plane"] == "control" and not context_facts["error"]
+        if contexts[name].plane == "control" and not context_facts["error"]
     )
     return next(control_planes, ContextFacts())
 
 
-def _check_line(facts: Mapping[str, ContextFacts], params: Mapping[str, Any]) -> list[Finding]:
+def _check_line(facts: Mapping[str, ContextFacts], spec: PreflightSpec) -> list[Finding]:
     """Check that the requested release series of KubeBlocks has the needed features, and is the installed one."""
     requested = {
-        lines.TLS: any(each["tls"] for each in params["databases"] if not each["etcd"]),
-        lines.POSTGRESQL: any(each["etcd"] for each in params["databases"]),
-        lines.POD_SETTINGS: changes_members(make_pod_settings(params)),
-        lines.METRICS: any(each.get("metrics") for each in params["databases"]),
-        lines.TAKEOVER: params["take_over"],
+        lines.TLS: any(each.tls for each in spec.databases if not each.etcd),
+        lines.POSTGRESQL: any(each.etcd for each in spec.databases),
+        lines.POD_SETTINGS: changes_members(make_pod_settings(spec)),
+        lines.METRICS: any(each.metrics for each in spec.databases),
+        lines.TAKEOVER: spec.take_over,
     }
     features, installed = (
         [*filter(requested.get, requested)],
         {name: each.get("line", "") for name, each in facts.items()},
     )
-    return versions.check_line(lines.find_line(params["kubeblocks_version"]), features, installed)
+    return versions.check_line(lines.find_line(spec.kubeblocks_version), features, installed)
 
 
 def _check_crds(
-    contexts: Mapping[str, Any], facts: Mapping[str, ContextFacts], params: Mapping[str, Any]
+    contexts: Mapping[str, ContextSpec], facts: Mapping[str, ContextFacts], spec: PreflightSpec
 ) -> list[Finding]:
     """Check that data planes have no CRDs of KubeBlocks before 1.1, and the control plane's CRDs from 1.1 on.
 
@@ -179,26 +181,26 @@ def _check_crds(
     findings = []
     for name, context_facts in facts.items():
         crds = context_facts.get("crds")
-        if contexts[name]["plane"] != "data" or crds is None or name in skipped:
+        if contexts[name].plane != "data" or crds is None or name in skipped:
             continue
-        if not versions.crds_belong_on_data_planes(params["kubeblocks_version"]):
+        if not versions.crds_belong_on_data_planes(spec.kubeblocks_version):
             findings += check_absent_crds(name, list(crds))
-        elif params["experimental"]:  # otherwise the version itself is refused
+        elif spec.experimental:  # otherwise the version itself is refused
             findings += versions.check_equal_crds(name, crds, control.get("crds", {}))
     return findings
 
 
 def _check_context(
-    context: Mapping[str, Any],
+    context: ContextSpec,
     facts: ContextFacts,
-    params: Mapping[str, Any],
+    spec: PreflightSpec,
     endpoints: Mapping[str, Mapping[str, str]],
 ) -> list[Finding]:
     """Run the checks that concern a single context, unless the context is skipped.
 
     ``endpoints`` says how the operator reaches each data plane.
     """
-    name = context["name"]
+    name = context.name
     if "skipped" in facts:
         return []
     findings = check_replaced_entries(name, facts.get("replaced_entries", {}), is_reachable=not facts["error"])
@@ -212,29 +214,27 @@ def _check_context(
     findings += check_token_renewal(name, facts.get("seconds_since_renewal"))
     findings += check_namespaces(name, facts.get("namespaces", {})) + check_completeness(name, facts.get("unseen", []))
     findings += check_nodes(name, facts.get("boot_ids"))
-    if context["plane"] == "data":
-        findings += (
-            check_server(name, endpoints[context["context"]]["server"]) if context["context"] in endpoints else []
-        )
-        findings += _check_storage_of_databases(context, facts, params["databases"])
-        findings += check_ipv6(name, facts.get("primary_addresses", []), context.get("pools") or [])
+    if context.plane == "data":
+        findings += check_server(name, endpoints[context.context]["server"]) if context.context in endpoints else []
+        findings += _check_storage_of_databases(context, facts, spec.databases)
+        findings += check_ipv6(name, facts.get("primary_addresses", []), context.pools or [])
     findings += check_pods(name, facts, [entry["server"] for entry in endpoints.values()])
     findings += check_pull_secrets(name, facts.get("missing_secrets", []))
-    release, version = (params["operator_namespace"], params["operator_release"]), params["kubeblocks_version"]
+    release, version = (spec.operator_namespace, spec.operator_release), spec.kubeblocks_version
     findings += check_installed_operators(name, facts.get("installed_operators", []), release, version)
     return findings + check_releases(name, facts.get("releases", []))
 
 
 def _check_sums(
-    contexts: Mapping[str, Any], facts: Mapping[str, ContextFacts], databases: Sequence[Mapping[str, Any]]
+    contexts: Mapping[str, ContextSpec], facts: Mapping[str, ContextFacts], databases: Sequence[PlannedDatabase]
 ) -> list[Finding]:
     """Work out how many members each data plane gets, and check that all Pods fit into each data plane."""
-    data = {each["context"]: name for name, each in contexts.items() if each["plane"] == "data"}
+    data = {each.context: name for name, each in contexts.items() if each.plane == "data"}
     control, placed = _get_control_plane(contexts, facts), dict[str, Database]()
     for each in databases:
-        default = placed[each["etcd"]].placement if each["etcd"] in placed else list(data)
+        default = placed[each.etcd].placement if each.etcd in placed else list(data)
         database = Database(
-            each["namespace"], each["name"], each["engine"], _get_placement(each, control, default), each["replicas"]
+            each.namespace, each.name, each.engine, _get_placement(each, control, default), each.replicas
         )
         placed[f"{database.namespace}/{database.name}"] = database
     return [
@@ -248,21 +248,17 @@ def _check_sums(
 
 
 def _check_storage_of_databases(
-    context: Mapping[str, Any], facts: ContextFacts, databases: Sequence[Mapping[str, Any]]
+    context: ContextSpec, facts: ContextFacts, databases: Sequence[PlannedDatabase]
 ) -> list[Finding]:
     """Check that a data plane has, or can get a copy of, the StorageClass that each of its databases needs."""
     if "default_classes" not in facts:
         return []
-    placed = [
-        each
-        for each in databases
-        if not each["etcd"] or context["context"] in (each["placement"] or [context["context"]])
-    ]
+    placed = [each for each in databases if not each.etcd or context.context in (each.placement or [context.context])]
     foreign = {*facts["storage_classes"]} - {*facts.get("copied_classes", [])}
-    findings = check_class_copies(context["name"], context.get("storage_classes") or {}, foreign)
-    for engine, storage_class in dict.fromkeys((each["engine"], each["storage_class"]) for each in placed):
-        original = str((context.get("storage_classes") or {}).get(storage_class, storage_class))
-        findings += rename_variables(_check_storage(context["name"], facts, original), engine)
+    findings = check_class_copies(context.name, context.storage_classes or {}, foreign)
+    for engine, storage_class in dict.fromkeys((each.engine, each.storage_class) for each in placed):
+        original = str((context.storage_classes or {}).get(storage_class, storage_class))
+        findings += rename_variables(_check_storage(context.name, facts, original), engine)
     return findings
 
 
@@ -275,7 +271,7 @@ def _check_storage(name: str, facts: ContextFacts, storage_class: str) -> list[F
 
 
 def _check_all_contexts(
-    contexts: Mapping[str, Any], facts: Mapping[str, ContextFacts], params: Mapping[str, Any]
+    contexts: Mapping[str, ContextSpec], facts: Mapping[str, ContextFacts], spec: PreflightSpec
 ) -> list[Finding]:
     """Run the checks that compare several contexts with each other or with the requested settings.
 
@@ -287,29 +283,29 @@ def _check_all_contexts(
         if not context_facts["error"] and context_facts["uid"]
     }
     control = _get_control_plane(contexts, facts)
-    data = {name: context_facts for name, context_facts in answered.items() if contexts[name]["plane"] == "data"}
+    data = {name: context_facts for name, context_facts in answered.items() if contexts[name].plane == "data"}
     clusters = control.get("clusters", {})
-    findings = versions.check_kubeblocks_version(params["kubeblocks_version"], experimental=params["experimental"])
+    findings = versions.check_kubeblocks_version(spec.kubeblocks_version, experimental=spec.experimental)
     findings += versions.check_kubernetes_versions(
         {name: context_facts["version"] for name, context_facts in answered.items()}
     )
     for cluster in filter(None, clusters.values()):
-        findings += versions.check_instance_api(params["kubeblocks_version"], cluster["instance_api"])
+        findings += versions.check_instance_api(spec.kubeblocks_version, cluster["instance_api"])
     clusters_once = {
         context_facts["uid"]: name for name, context_facts in reversed(answered.items())
     }  # the first name of each cluster
     findings += check_addresses(
         {name: context_facts for name, context_facts in answered.items() if name in clusters_once.values()},
-        has_routes=not has_balanced_members(params["databases"]),
+        has_routes=not has_balanced_members(spec.databases),
     )
     findings += check_clocks(_select_known(answered, "clock_offset"))
     findings += check_cas(_select_known(answered, "authority_left"))
     findings += check_credentials(_select_known(answered, "credential_left"))
     findings += check_operator_tokens(control.get("tokens", {}), control.get("marked", []))
-    data_planes = [context["context"] for context in contexts.values() if context["plane"] == "data"]
-    findings += check_operator_values(params["operator_values"], data_planes)
-    deleted = [database for database, cluster in clusters.items() if not cluster and not params["take_over"]]
-    if len(data) == len([context for context in contexts.values() if context["plane"] == "data"]):
+    data_planes = [context.context for context in contexts.values() if context.plane == "data"]
+    findings += check_operator_values(spec.operator_values, data_planes)
+    deleted = [database for database, cluster in clusters.items() if not cluster and not spec.take_over]
+    if len(data) == len([context for context in contexts.values() if context.plane == "data"]):
         deleted = [database for database in deleted if not _has_only_services(database, data.values())]
     for name, context_facts in data.items():
         findings += check_pod_role(name, context_facts.get("pod_role"), control.get("pod_role"))
@@ -327,16 +323,14 @@ def _has_only_services(database: str, facts: Iterable[ContextFacts]) -> bool:
 
 
 def _check_load_balancers(
-    contexts: Mapping[str, Any], facts: Mapping[str, ContextFacts], params: Mapping[str, Any]
+    contexts: Mapping[str, ContextSpec], facts: Mapping[str, ContextFacts], spec: PreflightSpec
 ) -> list[Finding]:
     """Check the annotations and address pools of load balancers, and look for conflicts with other controllers."""
-    etcds, findings = [each for each in params["databases"] if not each["etcd"]], list[Finding]()
+    etcds, findings = [each for each in spec.databases if not each.etcd], list[Finding]()
     for each in etcds:
-        findings += [
-            found for found in _check_exposures(contexts, facts, each, params["accept"]) if found not in findings
-        ]
+        findings += [found for found in _check_exposures(contexts, facts, each, spec.accept) if found not in findings]
     peer_exposure = exposure.LOAD_BALANCER if has_balanced_members(etcds) else ""
-    ranges = {name: context.get("pools") or [] for name, context in contexts.items()}
+    ranges = {name: context.pools or [] for name, context in contexts.items()}
     findings += check_pools(
         ranges,
         {
@@ -345,60 +339,58 @@ def _check_load_balancers(
             if not context_facts["error"] and "skipped" not in context_facts
         },
     )
-    findings += check_load_balancer_class(ranges, peer_exposure, params["load_balancer_class"])
+    findings += check_load_balancer_class(ranges, peer_exposure, spec.load_balancer_class)
     for name, context_facts in facts.items():
-        requested = (peer_exposure, (contexts[name].get("clients") or {}).get("exposure"))
+        requested = (peer_exposure, contexts[name].clients.exposure)
         findings += check_other_load_balancers(
             name,
             ranges[name],
             context_facts,
-            params["load_balancer_class"],
-            uses_load_balancers=contexts[name]["plane"] == "data" and exposure.LOAD_BALANCER in requested,
+            spec.load_balancer_class,
+            uses_load_balancers=contexts[name].plane == "data" and exposure.LOAD_BALANCER in requested,
         )
         findings += check_metallb(name, ranges[name], context_facts)
     return findings
 
 
 def _check_exposures(
-    contexts: Mapping[str, Any], facts: Mapping[str, ContextFacts], etcd: Mapping[str, Any], accept: Sequence[str]
+    contexts: Mapping[str, ContextSpec], facts: Mapping[str, ContextFacts], etcd: PlannedDatabase, accept: Sequence[str]
 ) -> list[Finding]:
     """Check the load balancers between the members of one etcd, and the load balancers for its clients."""
     findings = []
-    peers = {key: etcd[f"peer_{key}"] for key in ("exposure", "clouds", "scope", "annotations")}
-    exposures = {"peers": peers} | {f"{name}, clients": each.get("clients") or {} for name, each in contexts.items()}
-    data = [context for context in contexts.values() if context["plane"] == "data"]
-    has_shared_contexts = etcd["replicas"] > len(etcd["placement"] or data)
-    for owner, exposure_settings in exposures.items():
-        if exposure_settings.get("exposure") == exposure.LOAD_BALANCER:
-            arguments = _get_load_balancer_settings(exposure_settings)
+    peers = ClientsSpec(
+        exposure=etcd.peer_exposure, clouds=etcd.peer_clouds, scope=etcd.peer_scope, annotations=etcd.peer_annotations
+    )
+    exposures = {"peers": peers} | {f"{name}, clients": each.clients for name, each in contexts.items()}
+    data = [context for context in contexts.values() if context.plane == "data"]
+    has_shared_contexts = etcd.replicas > len(etcd.placement or data)
+    for owner, settings in exposures.items():
+        if settings.exposure == exposure.LOAD_BALANCER:
+            arguments = (settings.clouds, settings.scope, settings.annotations)
             findings += exposure.check_load_balancers(
-                owner, *arguments, several=owner == "peers" or has_shared_contexts, has_tls=etcd["tls"]
+                owner, *arguments, several=owner == "peers" or has_shared_contexts, has_tls=etcd.tls
             )
-    if peers["exposure"] == exposure.LOAD_BALANCER and exposure.CLIENT_PORT_ON_INTERNET not in accept:
-        findings += exposure.check_client_port(peers["scope"])
-    placement = _get_placement(etcd, _get_control_plane(contexts, facts), [context["context"] for context in data])
+    if peers.exposure == exposure.LOAD_BALANCER and exposure.CLIENT_PORT_ON_INTERNET not in accept:
+        findings += exposure.check_client_port(peers.scope)
+    placement = _get_placement(etcd, _get_control_plane(contexts, facts), [context.context for context in data])
     for context in data:
-        if context["context"] in placement[: etcd["replicas"]] and not context.get("pools"):
-            settings = {"etcd_peer": peers, "endpoints": context.get("clients") or {}}
-            findings += dict.fromkeys(
-                _check_clouds(context["name"], facts.get(context["name"], ContextFacts()), settings)
-            )
+        if context.context in placement[: etcd.replicas] and not context.pools:
+            by_role = {"etcd_peer": peers, "endpoints": context.clients}
+            findings += dict.fromkeys(_check_clouds(context.name, facts.get(context.name, ContextFacts()), by_role))
     return findings
 
 
-def _get_existing(database: Mapping[str, Any], control: Mapping[str, Any]) -> Any:
+def _get_existing(database: PlannedDatabase, control: Mapping[str, Any]) -> Any:
     """Return the summary of a database's Cluster from the facts of the control plane, or None if there is none."""
-    return control.get("clusters", {}).get(f"{database['namespace']}/{database['name']}")
+    return control.get("clusters", {}).get(f"{database.namespace}/{database.name}")
 
 
-def _get_placement(
-    database: Mapping[str, Any], control: Mapping[str, Any], data_planes: Sequence[str]
-) -> Sequence[str]:
+def _get_placement(database: PlannedDatabase, control: Mapping[str, Any], data_planes: Sequence[str]) -> Sequence[str]:
     """Return the placement of a database: the requested one, else that of its Cluster, else ``data_planes``."""
-    return database["placement"] or (_get_existing(database, control) or {}).get("placement") or data_planes
+    return database.placement or (_get_existing(database, control) or {}).get("placement") or data_planes
 
 
-def _check_clouds(name: str, facts: ContextFacts, settings: Mapping[str, Mapping[str, Any]]) -> list[Finding]:
+def _check_clouds(name: str, facts: ContextFacts, settings: Mapping[str, ClientsSpec]) -> list[Finding]:
     """Check that the cloud of a data plane would not put load balancers on the internet that should be internal.
 
     ``settings`` maps a prefix of variables, such as ``etcd_peer``, to how those variables expose the members.
@@ -409,14 +401,9 @@ def _check_clouds(name: str, facts: ContextFacts, settings: Mapping[str, Mapping
     return [
         finding
         for prefix, entry in settings.items()
-        if entry.get("exposure") == exposure.LOAD_BALANCER
-        for finding in exposure.check_clouds(name, providers, _get_load_balancer_settings(entry), prefix)
+        if entry.exposure == exposure.LOAD_BALANCER
+        for finding in exposure.check_clouds(name, providers, (entry.clouds, entry.scope, entry.annotations), prefix)
     ]
-
-
-def _get_load_balancer_settings(entry: Mapping[str, Any]) -> tuple[Sequence[str], str, Mapping[str, str]]:
-    """Return the clouds, the scope and the annotations in the settings of an exposure, with their defaults."""
-    return entry.get("clouds") or [], entry.get("scope") or exposure.INTERNAL, entry.get("annotations") or {}
 
 
 def _select_known(answered: Mapping[str, Mapping[str, Any]], key: str) -> dict[str, float]:
@@ -425,35 +412,35 @@ def _select_known(answered: Mapping[str, Mapping[str, Any]], key: str) -> dict[s
 
 
 def _check_failure_domains(
-    contexts: Mapping[str, Any],
+    contexts: Mapping[str, ContextSpec],
     facts: Mapping[str, ContextFacts],
-    params: Mapping[str, Any],
+    spec: PreflightSpec,
     engines: Mapping[str, EngineRules],
 ) -> list[Finding]:
     """Check which data planes can fail together, and which failures the placement of each database survives."""
-    data = {entry["context"]: entry for entry in contexts.values() if entry["plane"] == "data"}
+    data = {entry.context: entry for entry in contexts.values() if entry.plane == "data"}
     facts_by_context = {
-        context: {**facts[entry["name"]], "uids": [facts[entry["name"]].get("uid") or ""]}
+        context: {**facts[entry.name], "uids": [facts[entry.name].get("uid") or ""]}
         for context, entry in data.items()
-        if entry["name"] in facts
+        if entry.name in facts
     }
-    declared = {context: entry["failure_domain"] for context, entry in data.items() if entry.get("failure_domain")}
+    declared = {context: entry.failure_domain for context, entry in data.items() if entry.failure_domain}
     ties = find_ties(facts_by_context)
     servers = {
         context: server
         for context, entry in data.items()
-        if (server := facts.get(entry["name"], ContextFacts()).get("server"))
+        if (server := facts.get(entry.name, ContextFacts()).get("server"))
     }
     domains = assign_domains(list(data), ties, declared)
     findings = check_ties(ties, declared) + check_subnets(servers)
     control = _get_control_plane(contexts, facts)
     findings += check_dropped_contexts(control.get("operator_contexts", []), list(data), control.get("placements", {}))
     complete = [context for context, each in facts_by_context.items() if each.get("boot_ids")]
-    return findings + _check_placements(params["databases"], engines, control, domains, complete)
+    return findings + _check_placements(spec.databases, engines, control, domains, complete)
 
 
 def _check_placements(
-    databases: Sequence[Mapping[str, Any]],
+    databases: Sequence[PlannedDatabase],
     engines: Mapping[str, EngineRules],
     control: ContextFacts,
     domains: Mapping[str, str],
@@ -464,41 +451,37 @@ def _check_placements(
     ``domains`` maps every data plane to its failure domain. ``complete`` lists the data planes whose facts are
     complete.
     """
-    placements = {
-        f"{each['namespace']}/{each['name']}": _get_placement(each, control, list(domains)) for each in databases
-    }
+    placements = {f"{each.namespace}/{each.name}": _get_placement(each, control, list(domains)) for each in databases}
     findings, impossible = list[Finding](), set[str]()
     for (key, placement), database in zip(placements.items(), databases, strict=True):
-        engine, existing = engines[database["engine"]], _get_existing(database, control)
+        engine, existing = engines[database.engine], _get_existing(database, control)
         marked = [] if existing else control.get("marked", [])
-        if database["etcd"]:
+        if database.etcd:
             findings += check_coordinator(database, placements, control)
-            default = placements.get(database["etcd"], list(domains))
-            found = (
-                [] if database["etcd"] in impossible else check_dependent(database, engine, control, default, domains)
-            )
+            default = placements.get(database.etcd, list(domains))
+            found = [] if database.etcd in impossible else check_dependent(database, engine, control, default, domains)
         elif found := check_placement_names(placement, list(domains), marked) + engine.check_replicas(
-            database["replicas"]
+            database.replicas
         ):
             impossible.add(key)
         else:
             # A placement is reported as safe only if the facts of all its data planes are complete.
-            checked = engine.check_placement(database["replicas"], placement, list(domains), domains)
+            checked = engine.check_placement(database.replicas, placement, list(domains), domains)
             found = _check_cluster_change(database, existing, placement, engine.name)
             found += [each for each in checked if {*placement} <= {*complete} or each.severity == Severity.FAIL]
-        has_siblings = sum(each["engine"] == engine.name for each in databases) > 1
+        has_siblings = sum(each.engine == engine.name for each in databases) > 1
         findings += [replace(each, subject=key) if has_siblings else each for each in found]
     return findings
 
 
 def _check_cluster_change(
-    database: Mapping[str, Any], existing: Mapping[str, Any] | None, placement: Sequence[str], component: str
+    database: PlannedDatabase, existing: Mapping[str, Any] | None, placement: Sequence[str], component: str
 ) -> list[Finding]:
     """Check the requested placement and number of members against those of the existing Cluster, if any."""
     if not existing:
         return []
     findings = check_placement_change(existing["placement"], placement)
-    return findings + check_replicas_change(existing.get("replicas", {}).get(component), database["replicas"])
+    return findings + check_replicas_change(existing.get("replicas", {}).get(component), database.replicas)
 
 
 def sort_by_severity(findings: Sequence[Finding]) -> list[Finding]:

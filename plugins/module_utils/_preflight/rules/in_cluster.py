@@ -12,6 +12,7 @@ from statistics import median
 from typing import Any
 
 from ..._findings.finding import Finding, Severity
+from ..._spec.shared import ContextSpec
 from .cluster import check_permissions
 
 # Milliseconds, as set by the etcd addon. etcd's tuning guide recommends a heartbeat of about one round trip, and an
@@ -21,7 +22,7 @@ _TRIPS_IN_ELECTION = 10
 
 
 def check_vantages(
-    contexts: Mapping[str, Mapping[str, Any]],
+    contexts: Mapping[str, ContextSpec],
     vantages: Mapping[str, Mapping[str, Any]],
     endpoints: Mapping[str, Mapping[str, str]],
 ) -> list[Finding]:
@@ -37,7 +38,7 @@ def check_vantages(
         findings += check_probe_problem(name, vantage.get("problem"))
         findings += check_operator_reach(vantage.get("reached", {}), endpoints)
     trips = {
-        (contexts[name]["context"], other): tries
+        (contexts[name].context, other): tries
         for name, vantage in vantages.items()
         for other, tries in vantage.get("round_trips", {}).items()
     }

@@ -15,17 +15,18 @@ from ..._findings.finding import Finding, Severity
 from ..._kube.exposure import LOAD_BALANCER, find_clouds
 from ..._kube.networks import find_range_problem, parse_networks
 from ..._report import shorten_list
+from ..._spec.checks import PlannedDatabase
 
 Network = Any  # an IPv4Network or IPv6Network
 _REMEDIATION = "Use different networks. The Pod network of a running cluster can only be changed by rebuilding it"
 
 
-def has_balanced_members(databases: Iterable[Mapping[str, Any]]) -> bool:
+def has_balanced_members(databases: Iterable[PlannedDatabase]) -> bool:
     """Return whether the members of any of these databases reach each other through load balancers.
 
     ``databases`` are entries of the option of that name. A PostgreSQL has the network of its etcd.
     """
-    return any(each["peer_exposure"] == LOAD_BALANCER for each in databases)
+    return any(each.peer_exposure == LOAD_BALANCER for each in databases)
 
 
 def check_addresses(clusters: Mapping[str, Mapping[str, Any]], *, has_routes: bool = True) -> list[Finding]:

@@ -29,6 +29,8 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblock
     MemberSample,
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.services import MEMBER_LABEL
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.checks import EndpointsSpec
+from helpers.specs import to_spec
 
 A, B = "k8s-1", "k8s-2"
 DATABASE = Database("etcd", "one", "etcd", (A, B, "k8s-3"), 3)
@@ -228,19 +230,21 @@ def test_changed_address() -> None:
 def test_reasons_not_to_render() -> None:
     params: dict[str, Any] = {"namespace": "etcd", "name": "one", "contexts": [], "vantage": ""}
     params |= {"bind": "127.0.0.1:1", "render": ["haproxy"]}
-    assert render_formats(Etcd(), params | {"render": []}, [], {}) == {}
+    assert render_formats(Etcd(), to_spec(EndpointsSpec, params | {"render": []}), [], {}) == {}
     with pytest.raises(ModuleError, match="cannot render the endpoints of etcd/one: no member has an address"):
-        render_formats(Etcd(), params, [], {})
+        render_formats(Etcd(), to_spec(EndpointsSpec, params), [], {})
     (endpoint,) = select_endpoints([make_member("a", 1.0)])
     with pytest.raises(ModuleError, match="bind is 'localhost', without a port"):
-        render_formats(Etcd(), params | {"bind": "localhost"}, [endpoint], {})
+        render_formats(Etcd(), to_spec(EndpointsSpec, params | {"bind": "localhost"}), [endpoint], {})
     with pytest.raises(ModuleError, match="vantage 'k8s-9' does not exist"):
-        render_formats(Etcd(), params | {"vantage": "k8s-9"}, [endpoint], {})
+        render_formats(Etcd(), to_spec(EndpointsSpec, params | {"vantage": "k8s-9"}), [endpoint], {})
     with pytest.raises(ModuleError, match="no member is reachable from host"):
-        render_formats(Etcd(), params | {"vantage": "host"}, [endpoint | {"reached": False}], {})
+        render_formats(
+            Etcd(), to_spec(EndpointsSpec, params | {"vantage": "host"}), [endpoint | {"reached": False}], {}
+        )
     with pytest.raises(ModuleError, match="k8s-3 did not respond in time, so addresses may be missing"):
-        render_formats(Etcd(), params, [endpoint], {}, ["k8s-3"])
-    assert "bind 127.0.0.1:1" in render_formats(Etcd(), params, [endpoint], {})["haproxy"]
+        render_formats(Etcd(), to_spec(EndpointsSpec, params), [endpoint], {}, ["k8s-3"])
+    assert "bind 127.0.0.1:1" in render_formats(Etcd(), to_spec(EndpointsSpec, params), [endpoint], {})["haproxy"]
 
 
 # Name → members, contexts that are left out, expected problems.

@@ -13,6 +13,8 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._failover.
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._findings.finding import Finding
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._run import get_author
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.failover import FailoverSpec
+from helpers.specs import to_spec
 
 PARAMS = {
     **{"command": "ansible-playbook -i here", "state": "marked", "names": ["k8s-2"], "purpose": "failure"},
@@ -23,7 +25,7 @@ FATAL = Finding("failover.not_dead", "c", "m")
 
 
 def test_nothing_is_accepted_while_something_must_be_repaired() -> None:
-    command = suggest_command({**PARAMS, "state": "unmarked"}, [RISK, FATAL], is_check=False)[1]
+    command = suggest_command(to_spec(FailoverSpec, {**PARAMS, "state": "unmarked"}), [RISK, FATAL], is_check=False)[1]
     assert ".failback -e" in command and command.endswith("-e kubeblocks_accept_once=lease.held=1")
 
 
@@ -34,7 +36,9 @@ def test_author_after_sudo(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 def test_command_keeps_the_options_of_the_run_except_for_lasting_risks() -> None:
-    words = shlex.split(suggest_command(PARAMS | {"names": ["k8s-2", "k8s-3"]}, [RISK, RISK], is_check=True)[1])
+    words = shlex.split(
+        suggest_command(to_spec(FailoverSpec, PARAMS | {"names": ["k8s-2", "k8s-3"]}), [RISK, RISK], is_check=True)[1]
+    )
     assert words == [
         *("ansible-playbook", "-i", "here", "kubeblocks.multicluster.failover", "--check"),
         *("-e", "failover_names=k8s-2,k8s-3"),

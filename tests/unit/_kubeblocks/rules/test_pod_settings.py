@@ -11,12 +11,13 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.prob
     make_probe_template,
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.pod_settings import (
-    POD_OPTIONS,
     adapt_pod_settings,
     check_pod_metadata,
     copy_pod_settings,
     make_settings_from_values,
 )
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.shared import PodOptions
+from helpers.specs import to_spec
 
 TOLERATIONS = [{"key": "dedicated", "operator": "Exists"}]
 NODE_AFFINITY: dict[str, Any] = {"requiredDuringSchedulingIgnoredDuringExecution": {"nodeSelectorTerms": []}}
@@ -56,7 +57,7 @@ def test_values_of_the_chart() -> None:
     assert make_settings_from_values({}) == {}
 
 
-NONE = {name: each["default"] for name, each in POD_OPTIONS.items()}
+NONE: dict[str, Any] = {}
 OWN = NONE | {
     "pull_secrets": ["mine"],
     "tolerations": [{"key": "own"}],
@@ -66,12 +67,12 @@ OWN = NONE | {
 
 
 def test_control_plane() -> None:
-    assert adapt_pod_settings(SETTINGS, NONE, in_control_plane=True) == SETTINGS
+    assert adapt_pod_settings(SETTINGS, to_spec(PodOptions, NONE), in_control_plane=True) == SETTINGS
 
 
 def test_other_cluster() -> None:
     expected = {"imagePullSecrets": [{"name": "registry"}], "tolerations": TOLERATIONS}
-    assert adapt_pod_settings(SETTINGS, NONE, in_control_plane=False) == expected
+    assert adapt_pod_settings(SETTINGS, to_spec(PodOptions, NONE), in_control_plane=False) == expected
 
 
 def test_settings_of_the_user() -> None:
@@ -81,14 +82,14 @@ def test_settings_of_the_user() -> None:
     """
     everywhere = {"imagePullSecrets": [{"name": "mine"}], "tolerations": [*TOLERATIONS, {"key": "own"}]}
     of_data_planes = {"nodeSelector": {"db": "true"}, "priorityClassName": "high"}
-    assert adapt_pod_settings(SETTINGS, OWN, in_control_plane=True) == SETTINGS | everywhere
-    assert adapt_pod_settings(SETTINGS, OWN, in_control_plane=False) == everywhere | of_data_planes
+    assert adapt_pod_settings(SETTINGS, to_spec(PodOptions, OWN), in_control_plane=True) == SETTINGS | everywhere
+    assert adapt_pod_settings(SETTINGS, to_spec(PodOptions, OWN), in_control_plane=False) == everywhere | of_data_planes
 
 
 @pytest.mark.parametrize("in_control_plane", [False, True])
 def test_temporary_pod_has_the_labels_and_no_sidecar(in_control_plane: bool) -> None:
     options = NONE | {"pod_labels": {"cost": 7, "sidecar.istio.io/inject": True}, "pod_annotations": {"audit": True}}
-    settings = adapt_pod_settings({}, options, in_control_plane=in_control_plane)
+    settings = adapt_pod_settings({}, to_spec(PodOptions, options), in_control_plane=in_control_plane)
     template = make_probe_template(ProbePod("shop", "image", [], {}, settings))
     assert template["metadata"]["labels"].items() >= {("cost", "7"), ("sidecar.istio.io/inject", "false")}
     assert template["metadata"]["annotations"]["audit"] == "true"
@@ -114,5 +115,5 @@ def test_temporary_pod_has_the_labels_and_no_sidecar(in_control_plane: bool) -> 
     ],
 )
 def test_entries_that_no_pod_can_have(option: str, key: str, value: object, cure: str) -> None:
-    findings = check_pod_metadata("inventory", NONE | {option: {key: value}})
+    findings = check_pod_metadata("inventory", to_spec(PodOptions, NONE | {option: {key: value}}))
     assert [cure in each.remediation for each in findings] == ([True] if cure else [])

@@ -33,6 +33,8 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresq
     record_store_change,
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.setup import Setup
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.postgresql import BackupSettings
+from helpers.specs import to_spec
 
 S3 = {"bucket": "backups", "prefix": "", "secret": "s3"}
 BACKUP = {"s3": S3, "key_file": "key", "hour": 3, "keep_days": 0.0}
@@ -57,20 +59,24 @@ WELL = Archiving({"base": 7200, "wal": 30, "survey": 100})
     ],
 )
 def test_refused_options(backup: dict[str, Any], setup: dict[str, Any], word: str) -> None:
-    (finding,) = check_backup_options("db", BACKUP | backup, backup.get("key", KEY), replace(SETUP, **setup))
+    (finding,) = check_backup_options(
+        "db", to_spec(BackupSettings, BACKUP | backup), backup.get("key", KEY), replace(SETUP, **setup)
+    )
     assert word in finding.message and not finding.acceptable and "kkk" not in str(finding)
 
 
 @pytest.mark.parametrize("prefix", ["", "a/", "a/b.c/", "prod-"])
 def test_accepted_options(prefix: str) -> None:
     setup = replace(SETUP, parameters={"ARCHIVE_TIMEOUT": "10s"})
-    assert check_backup_options("db", BACKUP | {"s3": S3 | {"prefix": prefix}}, KEY, setup) == []
+    assert (
+        check_backup_options("db", to_spec(BackupSettings, BACKUP | {"s3": S3 | {"prefix": prefix}}), KEY, setup) == []
+    )
     assert (setup.all_parameters["archive_mode"], setup.all_parameters["archive_timeout"]) == ("always", "10s")
 
 
 def test_backups_are_on_or_off() -> None:
     of_etcd = {"s3": S3 | {"secret": None}, "key_file": None}
-    assert [is_requested(each) for each in (None, BACKUP | {"s3": None}, of_etcd, BACKUP)] == [
+    assert [is_requested(to_spec(BackupSettings, each)) for each in ({}, BACKUP | {"s3": None}, of_etcd, BACKUP)] == [
         False,
         False,
         False,
@@ -83,7 +89,7 @@ def make_setup(days: float, **s3: str) -> Setup:
 
     The keywords replace settings of the store, such as ``bucket`` or ``prefix``.
     """
-    return record_store(SETUP, {"s3": {**S3, "endpoint_url": None, **s3}, "keep_days": days})
+    return record_store(SETUP, to_spec(BackupSettings, {"s3": {**S3, "endpoint_url": None, **s3}, "keep_days": days}))
 
 
 OFF = replace(make_setup(30), backup_image="")
@@ -143,7 +149,9 @@ def test_return_to_a_place_does_not_expire_what_it_was_to_keep() -> None:
 def test_archive_gets_no_second_key() -> None:
     def make_settings(key: str, prefix: str = "", password: str = KEY) -> str:
         s3 = {**S3, "prefix": prefix, **dict.fromkeys(["endpoint_url", "region", "addressing_style"])}
-        return make_store_settings(BACKUP | {"s3": s3}, f"{prefix}db-1", dict.fromkeys(CREDENTIALS, password), key, "")
+        return make_store_settings(
+            to_spec(BackupSettings, BACKUP | {"s3": s3}), f"{prefix}db-1", dict.fromkeys(CREDENTIALS, password), key, ""
+        )
 
     (refusal,) = check_same_key("pg/db", make_settings(KEY), make_settings(2 * KEY))
     assert not refusal.acceptable and KEY not in str(refusal)

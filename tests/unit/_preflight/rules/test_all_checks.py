@@ -11,13 +11,15 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.engi
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._findings.finding import Finding, Severity
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ModuleError
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.inventory import check_inventory
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.pod_settings import POD_OPTIONS
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._preflight.rules import all_checks
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._preflight.rules.context_facts import ContextFacts
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.checks import PreflightSpec
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.shared import ContextSpec
 from ansible_collections.kubeblocks.multicluster.plugins.modules.preflight_info import run
 from helpers.findings import NEVER_ACCEPTED, Summary, summarize
 from helpers.playbooks import move_into_databases
+from helpers.specs import to_spec, to_specs
 
 DAY = 86400
 
@@ -51,7 +53,6 @@ PARAMS: dict[str, Any] = {
     "accept": [],
     "in_cluster": "never",
     "request_timeout": 5.0,
-    **{name: option["default"] for name, option in POD_OPTIONS.items()},
 }
 
 
@@ -80,7 +81,10 @@ def run_all_checks(
 ) -> list[Finding]:
     """Return the findings of all checks of preflight, for options that describe one etcd."""
     return all_checks.run_all_checks(
-        move_into_databases(params), cast("dict[str, ContextFacts]", facts), tool_problems, {"etcd": Etcd()}
+        to_spec(PreflightSpec, move_into_databases(params)),
+        cast("dict[str, ContextFacts]", facts),
+        tool_problems,
+        {"etcd": Etcd()},
     )
 
 
@@ -416,7 +420,7 @@ def test_findings_of_equal_severity_keep_the_order_of_the_inventory() -> None:
 def test_a_host_in_both_groups_is_refused() -> None:
     both = {"name": A, "context": A, "plane": "control"}
     contexts = [both, *(context for context in PARAMS["contexts"] if context["plane"] == "data")]
-    findings = check_inventory(contexts)
+    findings = check_inventory(to_specs(ContextSpec, contexts))
     assert [finding for finding in findings if finding.severity == Severity.FAIL and finding.id in NEVER_ACCEPTED]
 
 
@@ -426,7 +430,7 @@ def test_an_invalid_inventory_fails_before_any_query_and_cannot_be_accepted() ->
         ModuleError,
         match=r"^preflight: 1 finding must be fixed before anything is written:(.|\n)*\[inventory\.control_plane\]$",
     ) as error:
-        run(Module({**PARAMS, "contexts": contexts, "accept": ["inventory.control_plane"]}))
+        run(Module(to_spec(PreflightSpec, {**PARAMS, "contexts": contexts, "accept": ["inventory.control_plane"]})))
     report = error.value.result["preflight_report"]
     assert (report["verdict"], report["contexts"]) == ("fail", {})
     assert [finding["accepted"] for finding in report["findings"]] == [False]

@@ -24,9 +24,16 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._preflight
     check_tools,
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._preflight.rules.report import format_findings
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.shared import ContextSpec
 from helpers.findings import NEVER_ACCEPTED, Summary, make_finding_test, make_message_test, summarize
+from helpers.specs import to_specs
 
 A = "k8s-1"
+
+
+def check_hosts(entries: list[dict[str, Any]]) -> list[Finding]:
+    """Return the findings about an inventory whose hosts have these options."""
+    return check_inventory(to_specs(ContextSpec, entries))
 
 
 def make_inventory(*planes: str) -> list[dict[str, str]]:
@@ -73,48 +80,48 @@ CLASS_MISSING, DEFAULT_CLASS = [("storage.class_missing", A, Severity.FAIL)], "s
 
 # Name → check, expected findings.
 CASES: dict[str, tuple[Callable[[], list[Finding]], Summary]] = {
-    "inventory: one of each plane": (lambda: check_inventory(make_inventory("control", "data")), []),
+    "inventory: one of each plane": (lambda: check_hosts(make_inventory("control", "data")), []),
     "inventory: two control planes": (
-        lambda: check_inventory(make_inventory("control", "control", "data")),
+        lambda: check_hosts(make_inventory("control", "control", "data")),
         [NO_CONTROL],
     ),
-    "inventory: no control plane": (lambda: check_inventory(make_inventory("data", "data")), [NO_CONTROL]),
-    "inventory: no data plane": (lambda: check_inventory(make_inventory("control")), [NO_DATA]),
+    "inventory: no control plane": (lambda: check_hosts(make_inventory("data", "data")), [NO_CONTROL]),
+    "inventory: no data plane": (lambda: check_hosts(make_inventory("control")), [NO_DATA]),
     "inventory: in both groups": (
-        lambda: check_inventory([{"name": A, "context": A, "plane": plane} for plane in ("control", "data")]),
+        lambda: check_hosts([{"name": A, "context": A, "plane": plane} for plane in ("control", "data")]),
         [("inventory.both_planes", A, Severity.FAIL)],
     ),
     "inventory: two hosts with one name": (
-        lambda: check_inventory(
+        lambda: check_hosts(
             [*make_inventory("control"), *({"name": n, "context": "x", "plane": "data"} for n in "ab")]
         ),
         [("inventory.context_duplicate", "b", Severity.FAIL)],
     ),
     "inventory: a data plane with the control plane's context name": (
-        lambda: check_inventory([*make_inventory("control"), {"name": "b", "context": "host-0", "plane": "data"}]),
+        lambda: check_hosts([*make_inventory("control"), {"name": "b", "context": "host-0", "plane": "data"}]),
         [("inventory.context_duplicate", "b", Severity.FAIL)],
     ),
-    "inventory: one context name in two kubeconfigs": (lambda: check_inventory(make_sources("/one", "/two")), []),
+    "inventory: one context name in two kubeconfigs": (lambda: check_hosts(make_sources("/one", "/two")), []),
     "inventory: two hosts with one context": (
-        lambda: check_inventory(make_sources("/one", "/one")),
+        lambda: check_hosts(make_sources("/one", "/one")),
         [("inventory.context_duplicate", "n1", Severity.FAIL)],
     ),
-    "inventory: requested name": (lambda: check_inventory(make_named(A)), []),
-    "inventory: no requested name": (lambda: check_inventory(make_named("")), []),
+    "inventory: requested name": (lambda: check_hosts(make_named(A)), []),
+    "inventory: no requested name": (lambda: check_hosts(make_named("")), []),
     "inventory: invalid requested name": (
-        lambda: check_inventory(make_named("arn:aws:eks:x/y")),
+        lambda: check_hosts(make_named("arn:aws:eks:x/y")),
         [("inventory.context_name", A, Severity.FAIL)],
     ),
-    "inventory: IPv6 server": (lambda: check_inventory(make_servers("https://[fd00::1]:6443")), []),
+    "inventory: IPv6 server": (lambda: check_hosts(make_servers("https://[fd00::1]:6443")), []),
     "inventory: IPv6 server without brackets": (
-        lambda: check_inventory(make_servers("https://fd00::1:6443")),
+        lambda: check_hosts(make_servers("https://fd00::1:6443")),
         [("inventory.server", "host-1", Severity.FAIL)],
     ),
     "inventory: another name than the recorded one": (
-        lambda: check_inventory(make_named("north")),
+        lambda: check_hosts(make_named("north")),
         [("inventory.context_renamed", A, Severity.FAIL)],
     ),
-    "inventory: empty": (lambda: check_inventory([]), [NO_CONTROL, NO_DATA]),
+    "inventory: empty": (lambda: check_hosts([]), [NO_CONTROL, NO_DATA]),
     "context: two users with one name, and it responds": (
         lambda: check_replaced_entries(A, {"user admin": "one and not from two"}, is_reachable=True),
         [("context.mixed", A, Severity.WARN)],

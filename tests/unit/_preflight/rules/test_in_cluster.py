@@ -19,7 +19,9 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._preflight
     check_vantages,
     is_needed,
 )
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.shared import ContextSpec
 from helpers.findings import Summary, make_finding_test
+from helpers.specs import to_spec
 
 A, B, C = "k8s-1", "k8s-2", "k8s-3"
 ENDPOINTS = {A: {"server": "https://10.0.0.1:6443", "ca": ""}, B: {"server": "https://10.0.0.2:6443", "ca": ""}}
@@ -67,7 +69,10 @@ CASES: dict[str, tuple[Callable[[], list[Finding]], Summary]] = {
     "trips: half an election timeout": (check_trips(500.0), [("round_trip.slow", PLANES, Severity.FAIL)]),
     "all checks": (
         lambda: check_vantages(
-            {"control": {"context": "control"}, "one": {"context": A}, "two": {"context": B}},
+            {
+                name: to_spec(ContextSpec, {"context": context})
+                for name, context in (("control", "control"), ("one", A), ("two", B))
+            },
             {
                 "control": {"method": "probe", "reached": {A: "", B: "refused"}},
                 "one": {"method": "member", "round_trips": {B: [1.0]}},
