@@ -77,6 +77,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblock
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.cluster_object import (
     parse_database,
 )
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.formats import check_format
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.members import list_voters
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.quorum import (
     QuorumState,
@@ -101,6 +102,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresq
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.preflight import check_new_database
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.roll import SetupRoll
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.roles import PRESENT, STATES
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.setup import get_setup
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._report import remember_secrets
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._run_lock import hold_lock, make_lock
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.checks import MembersSpec
@@ -139,7 +141,10 @@ def run(module: Module[PostgresqlSpec]) -> dict[str, Any]:
     remember_secrets(user["password"] for user in spec.users if user["password"])
     control.line.require(spec.key, lines.POSTGRESQL)
     observed = control.get(cluster_path(spec.namespace, spec.name))
-    restore, stores = spec.restore, partial(open_store, module, control)
+    if observed:
+        refuse(module, check_format(spec.key, get_setup(observed).format), "change")
+    restore = spec.restore
+    stores = partial(open_store, module, control)
     if spec.preflight:
         if not observed:
             check_new_database(module, spec.preflight, control.get(cluster_path(*spec.etcd.split("/"))))

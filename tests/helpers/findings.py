@@ -23,6 +23,7 @@ NEVER_ACCEPTED = frozenset(
     | {"mesh.unreachable", "mesh.version", "placement.changed", "placement.duplicate", "placement.marked"}
     | {"restore.majority", "restore.names", "restore.no_survivor", "restore.not_marked", "restore.quorum"}
     | {"restore.member_missing", "restore.not_empty", "restore.unclear", "version.feature", "version.other_line"}
+    | {"version.format"}
     | {"placement.replicas", "placement.unknown", "pods.metadata", "values.multi_cluster", "values.multi_cluster_set"}
     | {
         f"postgresql.{name}"

@@ -22,7 +22,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblock
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.option import make_argument_spec
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.shared import OneContextSpec
-from helpers.kubeblocks import make_namespace
+from helpers.kubeblocks import make_client, make_namespace
 from helpers.objects import create_objects
 from helpers.playbooks import (
     AuditLog,
@@ -35,6 +35,7 @@ from helpers.playbooks import (
 from helpers.specs import to_spec
 from lab.settings import Lab
 from publish.options import list_specs
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._context_names import RECORD_CONFIG_MAP
 
 NAMESPACE = "identity"
 STRANGER = "k8s-3"  # not in the inventory of these tests
@@ -75,6 +76,21 @@ def test_wrong_cluster_is_refused(lab: Lab, tmp_path: Path, name: str, own: str,
     audit = AuditLog(lab)
     assert f"[identity.{finding}]" in call_module(name, required | options).get("msg", "not refused")
     assert not any(audit.writes().values())
+
+
+def test_records_of_a_later_format_are_shown_and_not_written(lab: Lab) -> None:
+    client = make_client(lab)
+    path = f"/api/v1/namespaces/{NAMESPACE}/configmaps/{RECORD_CONFIG_MAP}"
+    client.patch(path, {"data": {"format": "2", "of-a-later-release": "x"}})
+    try:
+        audit = AuditLog(lab)
+        for own in ("control", "k8s-1"):
+            assert "[version.format]" in call_module("helm_release_lock", make_options(lab, own))["msg"]
+        assert not any(audit.writes().values())
+        shared = {key: make_options(lab, "control")[key] for key in ("contexts", "operator_namespace")}
+        assert "failed" not in call_module("status_info", {**shared, "namespace": "etcd", "name": "etcd"})
+    finally:
+        client.patch(path, {"data": {"format": "1", "of-a-later-release": None}})
 
 
 def test_context_that_the_inventory_does_not_have(lab: Lab) -> None:

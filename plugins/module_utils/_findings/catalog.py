@@ -262,6 +262,11 @@ PREFLIGHT = (
         NEVER,
         "the clusters are set up for 0.9, and the inventory has 1.0, or the other way round",
     ),
+    Kind(
+        "version.format",
+        NEVER,
+        "a later release of this collection has stored records in a format that this one cannot write",
+    ),
     Kind("version.old", LASTING, "Kubernetes is older than 1.25"),
     Kind("version.skew", NEEDLESS, "the clusters have different minor versions"),
     Kind(

@@ -17,6 +17,7 @@ from .._kube.parallel import query_all
 from .._module import Module
 from .._spec.shared import OneContextSpec
 from .rules import context_record as rules
+from .rules.formats import FORMAT
 
 _DEADLINE = 30.0
 ContextRecord = dict[str, dict[str, str]]
@@ -31,17 +32,29 @@ def read_record(client: Client, namespace: str) -> ContextRecord | None:
     The record is a ConfigMap in the operator's ``namespace`` of the control plane. Returns None if nothing was ever
     recorded. Raises ApiError, and ModuleError if the content is invalid.
     """
+    return parse_record(client.context, namespace, read_record_data(client, namespace))
+
+
+def read_record_data(client: Client, namespace: str) -> dict[str, str]:
+    """Return the data of the ConfigMap with the record of contexts, or {} if it does not exist. Raises ApiError."""
     config_map = client.get(f"/api/v1/namespaces/{namespace}/configmaps/{RECORD_CONFIG_MAP}")
-    text = ((config_map or {}).get("data") or {}).get("contexts")
+    return dict((config_map or {}).get("data") or {})
+
+
+def parse_record(context: str, namespace: str, data: Mapping[str, str]) -> ContextRecord | None:
+    """Return the record of contexts in the data of its ConfigMap, as ``read_record`` does.
+
+    ``context`` and ``namespace`` say in a ModuleError where the ConfigMap is.
+    """
+    text = data.get("contexts")
     if text is None:
         return None
     try:
         record: ContextRecord = json.loads(text)
-        return {context: {key: str(entry[key]) for key in RECORDED_FIELDS} for context, entry in record.items()}
+        return {name: {key: str(entry[key]) for key in RECORDED_FIELDS} for name, entry in record.items()}
     except (ValueError, KeyError, TypeError, AttributeError) as problem:
         raise ModuleError(
-            f"{client.context}: cannot read ConfigMap {namespace}/{RECORD_CONFIG_MAP}: its content is "
-            f"invalid ({problem!r})."
+            f"{context}: cannot read ConfigMap {namespace}/{RECORD_CONFIG_MAP}: its content is invalid ({problem!r})."
         ) from problem
 
 
@@ -105,7 +118,8 @@ def _make_data(record: ContextRecord, hosts: Mapping[str, str]) -> dict[str, str
     texts = {
         key: json.dumps(value, indent=1, sort_keys=True) for key, value in (("contexts", record), ("hosts", hosts))
     }
-    return {key: text for key, text in texts.items() if text != "{}"}
+    data = {key: text for key, text in texts.items() if text != "{}"}
+    return {"format": str(FORMAT), **data} if data else {}
 
 
 def _require_known(before: ContextRecord, contexts: Contexts, problems: Mapping[str, Exception]) -> None:

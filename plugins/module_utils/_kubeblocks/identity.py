@@ -23,9 +23,10 @@ from .._kube.kubeconfig import write_portable_kubeconfig
 from .._kube.parallel import query_all
 from .._module import Module
 from .._spec.shared import OneContextSpec
-from .context_record import get_control_plane_uid, read_record
+from .context_record import get_control_plane_uid, parse_record, read_record_data
 from .marks import read_unavailable_contexts
 from .rules import context_record as rules
+from .rules.formats import FORMAT, check_format
 from .rules.inventory import check_inventory
 
 _DEADLINE = 10.0
@@ -128,7 +129,10 @@ def _check_record(module: Module, client: Client, control: Client, known: Mappin
     the same cluster, or if a data plane belongs to another control plane.
     """
     contexts, namespace = Contexts(module.spec), module.spec.operator_namespace
-    record, path = read_record(control, namespace), f"/api/v1/namespaces/{namespace}"
+    data = read_record_data(control, namespace)
+    _require_none(client.context, check_format(control.context, data.get("format", FORMAT)))
+    record = parse_record(control.context, namespace, data)
+    path = f"/api/v1/namespaces/{namespace}"
     if client is control:
         marked = read_unavailable_contexts(control, namespace)  # a module that writes to a marked cluster checks it
         names = [context for context in contexts.data if context not in marked]

@@ -109,7 +109,8 @@ def make_saved(claim: Body, pod: Body) -> Saved:
 def parse_saved(data: Mapping[str, str], member: str) -> Saved | None:
     """Return the saved Pod of a member from the data of the keeper's ConfigMap, or None if it is missing or invalid."""
     try:
-        saved = Saved(**json.loads(data[member + SAVED]))
+        values = json.loads(data[member + SAVED])
+        saved = Saved(*(values[name] for name in Saved._fields))  # a later release may save more
         return saved if saved.pod["metadata"]["name"] == member else None
     except (LookupError, TypeError, ValueError):
         return None

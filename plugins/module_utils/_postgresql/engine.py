@@ -17,6 +17,7 @@ from .._kubeblocks.engine import Body, Clients, Engine, Result
 from .._kubeblocks.rules.cluster_object import parse_database
 from .._kubeblocks.rules.database import Database
 from .._kubeblocks.rules.engine import Target, Times
+from .._kubeblocks.rules.formats import check_format
 from .._kubeblocks.rules.members import MemberSample, MemberState, MemberView
 from .._kubeblocks.rules.prometheus import Source
 from .._kubeblocks.rules.quorum import quorum
@@ -61,9 +62,14 @@ def list_archiving(samples: Sequence[MemberSample]) -> dict[str, Archiving]:
 def check_takeover(cluster: Mapping[str, Any], clients: Mapping[str, Client]) -> list[str]:
     """Return the reasons why a new control plane must not create this Cluster again.
 
-    Members that run with another Patroni scope are a reason, unless a majority has the scope of the Cluster.
+    The reasons are a setup in another format, and members that run with another Patroni scope, unless a majority has
+    the scope of the Cluster.
     """
-    scope, reports = get_setup(cluster).scope, read_reports(clients, parse_database(cluster, POSTGRESQL))
+    setup = get_setup(cluster)
+    if findings := check_format("its Cluster", setup.format):
+        return [findings[0].advice]
+    scope = setup.scope
+    reports = read_reports(clients, parse_database(cluster, POSTGRESQL))
     scopes = {pod: report.scope for pod, report in reports.items() if report.scope}
     others = [f"{pod} has {other}" for pod, other in scopes.items() if other != scope]
     if not others or len(scopes) - len(others) >= quorum(MEMBERS):

@@ -6,7 +6,6 @@ The record of setups, a ConfigMap in the operator's namespace of the control pla
 
 from __future__ import annotations
 
-import json
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import nullcontext
 from dataclasses import replace
@@ -40,7 +39,7 @@ from .rules.objects import (
 )
 from .rules.proxy import make_proxy
 from .rules.settings import POSTGRESQL
-from .rules.setup import Setup, get_setup
+from .rules.setup import Setup, get_setup, parse_setup
 
 _RECORD = "kubeblocks-multicluster-postgresql"
 _DEFINITIONS = collection_path("apps.kubeblocks.io/v1", "ComponentDefinition")
@@ -53,7 +52,7 @@ def read_setups(control: Client, namespace: str) -> dict[str, Setup]:
     ``namespace`` is that of the operator. These setups lack their parameters, values and restore. Raises ApiError.
     """
     data = (control.get(object_path(make_record(namespace, {}))) or {}).get("data") or {}
-    return {key.replace("_", "/"): Setup(**json.loads(text)) for key, text in data.items()}
+    return {key.replace("_", "/"): parse_setup(text) for key, text in data.items()}
 
 
 def list_etcds(control: Client, namespace: str) -> dict[str, str]:

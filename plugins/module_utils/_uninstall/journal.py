@@ -12,6 +12,7 @@ from pathlib import Path
 
 from .._backup.folder import Folder
 from .._kube.errors import ModuleError
+from .._kubeblocks.rules.formats import select_known
 
 
 @dataclass
@@ -29,7 +30,8 @@ def read_journal(path: Path) -> Journal:
     Raises ModuleError if the file has no valid journal.
     """
     try:
-        return Journal(**json.loads(Folder(str(path.parent)).read(path.name) or "{}"))
+        values = dict(json.loads(Folder(str(path.parent)).read(path.name) or "{}"))
+        return Journal(**select_known(Journal, values))
     except (ValueError, TypeError) as problem:
         raise ModuleError(f"cannot read {path}: {problem}. Delete it, and name all databases again.") from problem
 

@@ -15,6 +15,7 @@ from ..._guard.places import KEEP_DAYS, KEEP_PLACE
 from ..._kube.errors import ModuleError
 from ..._kube.quantities import parse_size
 from ..._kubeblocks.rules.agreement import make_id
+from ..._kubeblocks.rules.formats import FORMAT, select_known
 from ..._kubeblocks.rules.pod_settings import PodSettings, make_pod_settings
 from ..._spec.option import list_options, make_spec
 from ..._spec.postgresql import PostgresqlSpec
@@ -47,6 +48,7 @@ class Setup:
     pull_secrets: Sequence[str]
     parameters: Mapping[str, Any]
     failover_seconds: int
+    format: int = FORMAT  # of this record
     backup_image: str = ""  # The image with rclone, or empty without backups.
     # The next four fields keep their values when backups are turned off.
     backup_place: str = ""  # the address of the bucket, with the prefix
@@ -139,6 +141,14 @@ def select_settings(spec: PostgresqlSpec) -> dict[str, Any]:
     return {name: getattr(spec, name) for name in names}
 
 
+def parse_setup(text: str) -> Setup:
+    """Return the setup that is saved as this JSON text, without the fields that only a later release knows.
+
+    Raises ValueError or TypeError if the text is no setup.
+    """
+    return Setup(**select_known(Setup, json.loads(text)))
+
+
 def get_setup(body: Mapping[str, Any]) -> Setup:
     """Return the setup that is saved in an annotation of the Cluster ``body``.
 
@@ -146,7 +156,7 @@ def get_setup(body: Mapping[str, Any]) -> Setup:
     """
     metadata = body["metadata"]
     try:
-        return Setup(**json.loads(metadata["annotations"][ANNOTATION]))
+        return parse_setup(metadata["annotations"][ANNOTATION])
     except (LookupError, TypeError, ValueError) as problem:
         raise ModuleError(
             f"{metadata['namespace']}/{metadata['name']}: cannot work on this Cluster: it has no valid annotation "

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import ast
+import json
 import re
 from dataclasses import replace
 from pathlib import Path
@@ -16,6 +17,10 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblock
     UNIQUE,
     UNIQUE_KEY,
     Database,
+)
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.formats import (
+    FORMAT,
+    check_format,
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.quorum import (
     Member,
@@ -48,7 +53,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresq
     list_foreign_settings,
     make_patch,
 )
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.setup import Setup
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.setup import Setup, parse_setup
 from helpers.kubeblocks import make_cluster
 
 SETUP = Setup("db-1", "etcd/etcd", [], {}, 18, "", "1Gi", {"limits": {"memory": "2Gi"}}, "image", "proxy", [], {}, 3)
@@ -304,3 +309,10 @@ def test_pods_get_all_programs_as_they_are_written() -> None:
     assert delivered | {"trial.py": make_checks()[0][-1]} == written
     for text in written.values():
         ast.parse(text, feature_version=(3, 10))  # the image Spilo has Python 3.10
+
+
+def test_setup_of_a_later_release_can_be_read() -> None:
+    later = json.dumps(json.loads(str(SETUP)) | {"format": FORMAT + 1, "of_a_later_release": 1})
+    assert str(parse_setup(later)) == str(replace(SETUP, format=FORMAT + 1))
+    assert [each.id for each in check_format("db/one", parse_setup(later).format)] == ["version.format"]
+    assert check_format("db/one", parse_setup(str(SETUP)).format) == []
