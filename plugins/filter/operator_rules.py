@@ -7,7 +7,10 @@ from typing import Any
 
 from ansible.errors import AnsibleFilterError
 
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.lines import find_line, is_supported
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.release_series import (
+    find_series,
+    is_supported,
+)
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.permissions import get_operator_rules
 
 
@@ -22,7 +25,7 @@ def operator_rules(version: str) -> list[dict[str, Any]]:
             "kubeblocks_version to a 1.0 release, or set data_plane_manage_access to false and create the "
             "ServiceAccount yourself"
         )
-    return get_operator_rules(find_line(version))
+    return get_operator_rules(find_series(version))
 
 
 def version_defaults(version: str) -> dict[str, Any]:
@@ -31,7 +34,7 @@ def version_defaults(version: str) -> dict[str, Any]:
     The keys are ``etcd_chart_version``, ``etcd_definition``, ``operator_values`` and ``images``. An unknown version
     gets the defaults of the release series 1.0.
     """
-    return dict(find_line(version).defaults)
+    return dict(find_series(version).defaults)
 
 
 class FilterModule:

@@ -9,12 +9,12 @@ from typing import Any
 
 from ._contexts import Contexts
 from ._engines import ETCD, POSTGRESQL, choose_database, get_engine
-from ._etcd.store import EtcdStore
+from ._etcd.coordinator import EtcdCoordinator
 from ._kube.client import Client
 from ._kube.errors import ModuleError
 from ._kubeblocks.clusters import cluster_path, list_clusters, split_databases
+from ._kubeblocks.coordinator import Coordinator
 from ._kubeblocks.marks import read_unavailable_contexts
-from ._kubeblocks.store import Store
 from ._module import Module
 from ._postgresql import remains
 from ._postgresql.rules.checks import check_etcd_version
@@ -22,7 +22,7 @@ from ._postgresql.rules.setup import get_setup
 from ._spec.shared import DatabaseName
 
 
-def open_store(module: Module, control: Client, key: str) -> Store | None:
+def open_coordinator(module: Module, control: Client, key: str) -> Coordinator | None:
     """Return an object that manages the users of the coordinator ``key``, or None if it has no Cluster.
 
     ``key`` is ``namespace/name``. Raises ModuleError if the engine of that Cluster cannot be a coordinator, and
@@ -38,7 +38,7 @@ def open_store(module: Module, control: Client, key: str) -> Store | None:
         raise ModuleError(
             f"{key}: cannot keep the keys of a PostgreSQL in it, because it is no etcd. Correct postgresql_etcd."
         )
-    return EtcdStore(Contexts(module.spec).clients(), database, marked)
+    return EtcdCoordinator(Contexts(module.spec).clients(), database, marked)
 
 
 def list_dependents(control: Client, key: str = "") -> list[Mapping[str, Any]]:
@@ -76,4 +76,4 @@ def delete_remains(module: Module, control: Client, is_meant: Callable[[str], bo
     Only the databases whose ``namespace/name`` is accepted by ``is_meant`` count, and only if they have no Pod and no
     volume left. Returns the ``namespace/name`` of each. In check mode, nothing is deleted.
     """
-    return remains.delete_remains(module, control, partial(open_store, module, control), is_meant)
+    return remains.delete_remains(module, control, partial(open_coordinator, module, control), is_meant)

@@ -10,6 +10,7 @@ from typing import Any
 from ._etcd.engine import Etcd
 from ._kube.client import Client
 from ._kube.errors import ModuleError
+from ._kube.ownership import is_being_deleted
 from ._kubeblocks.clusters import Databases, cluster_path, list_clusters, split_databases
 from ._kubeblocks.engine import Engine
 from ._kubeblocks.members import list_member_pods
@@ -123,7 +124,7 @@ def read_named_databases(control: Client, keys: Sequence[str]) -> list[Database]
     for key in keys:
         name = DatabaseName.parse(key)
         cluster = control.get(cluster_path(name.namespace, name.name))
-        if cluster and not cluster["metadata"].get("deletionTimestamp"):
+        if cluster and not is_being_deleted(cluster):
             databases.append(choose_database(cluster, name))
     return databases
 

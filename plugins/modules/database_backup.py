@@ -101,7 +101,7 @@ from dataclasses import asdict, replace
 from typing import Any
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._backup.backups import (
-    Store,
+    BackupStore,
     delete_backup,
     list_backups,
     open_store,
@@ -232,7 +232,7 @@ def _note(module: Module[BackupSpec], backup: Backup, location: str, uids: Mappi
         module.warn(f"The backup is complete, but status will not show it: {problem}")
 
 
-def _describe(module: Module[BackupSpec], store: Store, backup: Backup, deleted: int) -> str:
+def _describe(module: Module[BackupSpec], store: BackupStore, backup: Backup, deleted: int) -> str:
     """Return the summary of a backup for the user. ``deleted`` is the number of old backups that were deleted."""
     if module.check_mode:
         return (
@@ -271,7 +271,7 @@ def _read_control_plane(
     return cluster, [], {}
 
 
-def _save(module: Module[BackupSpec], store: Store, source: BackupSource, backup: Backup) -> Backup:
+def _save(module: Module[BackupSpec], store: BackupStore, source: BackupSource, backup: Backup) -> Backup:
     """Take a snapshot, save it with its manifest in the folder or store, and return the complete backup.
 
     An incomplete manifest is written first, so that a later run finds and deletes what this run leaves if it is killed.
@@ -291,7 +291,7 @@ def _save(module: Module[BackupSpec], store: Store, source: BackupSource, backup
     return complete
 
 
-def _delete(module: Module[BackupSpec], store: Store, backups: Iterable[Backup]) -> list[Backup]:
+def _delete(module: Module[BackupSpec], store: BackupStore, backups: Iterable[Backup]) -> list[Backup]:
     """Delete these backups, and return those that were deleted.
 
     An error is only a warning, because a new backup matters more.

@@ -61,7 +61,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._engines i
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._execute import run_module
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ModuleError
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.credentials import read_credentials
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.home import note_leader
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.leader import note_leader
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.marks import read_unavailable_contexts
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._run_lock import hold_lock

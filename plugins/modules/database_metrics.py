@@ -61,7 +61,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._engines i
     list_databases,
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._execute import run_module
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube import lines
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube import release_series
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.client import Client
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ApiError
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.objects import (
@@ -104,7 +104,7 @@ def run(module: Module[MetricsSpec]) -> dict[str, Any]:
     """
     spec, control, clients = module.spec, module.client(), connect_unmarked(module)
     if spec.enabled:
-        control.line.require(control.context, lines.METRICS)
+        control.series.require(control.context, release_series.METRICS)
     clusters = {key: each for key, each in list_clusters(control).items() if key in spec.databases}
     overdue = _read_overdue_times(module, clients) if spec.enabled else {}
     rules = prometheus.make_rules(spec.alerts, spec.runbook_url, overdue)

@@ -64,7 +64,7 @@ from typing import Any
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._engines import get_engine, read_database
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._execute import run_module
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.lines import REPAIR
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.release_series import REPAIR
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.operations import RepairSpec
 
@@ -76,7 +76,7 @@ def run(module: Module[RepairSpec]) -> dict[str, Any]:
     cannot be repaired, or if the engine or the release series of KubeBlocks does not support a repair.
     """
     database = read_database(module.client(), module.spec)
-    database.line.require(database.key, REPAIR)
+    database.series.require(database.key, REPAIR)
     return get_engine(database.definition).repair(module, database)
 
 

@@ -91,7 +91,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._execute i
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._findings.finding import Finding
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.client import Client
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ModuleError
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.lines import RESTORE
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.release_series import RESTORE
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.clusters import cluster_path
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql import alone
@@ -116,7 +116,7 @@ def run(module: Module[RestoreSpec]) -> dict[str, Any]:
         raise ModuleError("folder: is required with backup. Set it to the folder with the backups.")
     control = module.client()
     key = spec.key
-    control.line.require(key, RESTORE)
+    control.series.require(key, RESTORE)
     if spec.backup:
         _require_unused_origin(module, control, key)
     elif module.check_mode and spec.folder:

@@ -102,7 +102,7 @@ def run(module: Module[DeletedClustersSpec]) -> dict[str, Any]:
         if not module.check_mode:
             _delete_keepers(control, contexts.client(name))
             delete_orphans(contexts.client(name), orphans, ())
-    stubs = _delete_stubs(module, contexts) if control.line.needs_stubs else []
+    stubs = _delete_stubs(module, contexts) if control.series.needs_stubs else []
     module.display(*(f"{name}: {verb} {stub}" for name, stub in stubs))
     others = delete_remains(module, control, lambda name: name not in module.spec.kept)
     module.display(*(f"{key}: {verb} what else it has left" for key in others))

@@ -275,7 +275,7 @@ def _find_control_plane_problems(clusters: Mapping[str, Mapping[str, Any]], cont
     return [f"{control}: {clusters[control]['error']}; it is unknown whether contexts are marked as unavailable"]
 
 
-def _make_endpoint_result(member: rules.Member, protocols: Mapping[str, str]) -> dict[str, Any]:
+def _make_endpoint_result(member: rules.ReachableMember, protocols: Mapping[str, str]) -> dict[str, Any]:
     """Return a member for the result ``endpoints``, with the protocol of each address and whether it was reached."""
     addresses = [
         {**address, "protocol": get_protocol(protocols, format_host_port(address), address["scheme"])}
@@ -298,7 +298,7 @@ def _list_skipped_vantages(vantages: Mapping[str, Mapping[str, str]]) -> list[st
 
 
 def format_endpoints(
-    members: Sequence[rules.Member], protocols: Mapping[str, str], vantages: Sequence[str]
+    members: Sequence[rules.ReachableMember], protocols: Mapping[str, str], vantages: Sequence[str]
 ) -> list[str]:
     """Return the lines of a table with a row for each address of each member, in the order of ``members``.
 

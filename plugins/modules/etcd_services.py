@@ -70,7 +70,10 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.obje
     object_path,
     plan_changes,
 )
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.ownership import FIELD_MANAGER
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.ownership import (
+    FIELD_MANAGER,
+    is_being_deleted,
+)
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.client_services import (
     apply_client_services,
     make_exposure,
@@ -144,7 +147,7 @@ def read_database(spec: ServicesSpec) -> tuple[Database, bool]:
     if not contexts.control:
         raise ModuleError("cannot find the members: contexts has no control plane.")
     cluster = contexts.client(contexts.control).get(cluster_path(names[0], names[1]))
-    if cluster is None or cluster["metadata"].get("deletionTimestamp"):
+    if cluster is None or is_being_deleted(cluster):
         return Database(*names), True
     return parse_database(cluster, spec.component), has_tls(cluster)
 
@@ -157,7 +160,7 @@ def _plan_peer_changes(module: Module[ServicesSpec], client: Client, database: D
     closed.
     """
     changes, spec = [], module.spec
-    for body in list_peer_services(client, database, rules.PEER_PORT) if database.line.keeps_ports else ():
+    for body in list_peer_services(client, database, rules.PEER_PORT) if database.series.keeps_ports else ():
         has_load_balancer = body["spec"].get("type") == "LoadBalancer"
         addresses = get_load_balancer_addresses(body)
         should_open = (

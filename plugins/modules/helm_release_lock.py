@@ -64,11 +64,11 @@ from collections.abc import Mapping
 from typing import Any, NoReturn
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._execute import run_module
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._helm.outdated import list_outdated
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._helm.releases import (
+    clear_unfinished,
+    list_outdated,
     list_releases,
 )
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._helm.unfinished import clear_unfinished
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.client import Client
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ModuleError
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.identity import describe_identity

@@ -41,9 +41,9 @@ charts:
 from typing import Any
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._execute import run_module
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._helm.images import list_images
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._helm.releases import (
     choose_repository,
+    list_images,
     render_charts,
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ModuleError

@@ -54,10 +54,10 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.cred
     service_account_path,
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ModuleError, get_reason
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.lines import TAKEOVER
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.objects import collection_path
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.parallel import query_all
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.rbac import Permission, make_permissions
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.release_series import TAKEOVER
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.context_record import (
     get_control_plane_uid,
 )
@@ -106,7 +106,7 @@ def _find_obstacles(clients: Mapping[str, Client], namespace: str) -> list[str]:
     release series of KubeBlocks does not support a takeover.
     """
     for context, client in clients.items():
-        client.line.require(context, TAKEOVER)
+        client.series.require(context, TAKEOVER)
     missing = {
         context: find_missing_permissions(client, lambda: _list_permissions(namespace))
         for context, client in clients.items()

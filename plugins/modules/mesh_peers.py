@@ -80,7 +80,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._cluster_m
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._cluster_mesh.peers import (
     find_disconnected,
 )
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._cluster_mesh.rules import peers as rules
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._cluster_mesh.rules import members as rules
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._contexts import Contexts
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._engines import dismiss_member
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.engine import prepare_return

@@ -98,7 +98,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._cluster_m
     MeshConfig,
     select_members,
 )
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._cluster_mesh.rules.first_update import (
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._cluster_mesh.rules.helm_values import (
     choose_first_update,
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._cluster_mesh.rules.versions import (

@@ -64,15 +64,16 @@ from functools import partial
 from typing import Any
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._contexts import Contexts
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._coordinators import open_store
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._coordinators import open_coordinator
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._execute import run_module
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._health.members import (
     read_members_state,
 )
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube import lines
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube import release_series
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.client import Client
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ModuleError
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.clusters import cluster_path
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.coordinator import OpenCoordinator
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.marks import connect_unmarked
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.cluster_object import (
     parse_database,
@@ -83,7 +84,6 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblock
     QuorumState,
     calculate_quorum,
 )
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.store import OpenStore
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module, join_results
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.change import change, complete, serve
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.cluster import (
@@ -101,33 +101,12 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresq
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.preflight import check_new_database
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.roll import SetupRoll
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.roles import PRESENT, STATES
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.setup import get_setup
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._report import remember_secrets
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._run_lock import hold_lock, make_lock
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.checks import MembersSpec
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.option import derive
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.postgresql import PostgresqlSpec
-
-_ENTRY = {"name": {"type": "str", "required": True}, "state": {"type": "str", "default": PRESENT, "choices": [*STATES]}}
-_NAMES = {"type": "list", "elements": "str", "default": []}
-_TEXT = {"type": "str", "default": ""}
-_USER = {
-    **_ENTRY,
-    "password": {"type": "str", "no_log": True},
-    "role_attr_flags": _TEXT,
-    "conn_limit": {"type": "int"},
-    "databases": _NAMES,
-    "secret_namespaces": {**_NAMES, "no_log": False},
-    "secret_database": {**_TEXT, "no_log": False},
-}
-_DATABASE = {
-    **_ENTRY,
-    **dict.fromkeys(("owner", "encoding", "lc_collate", "lc_ctype", "icu_locale", "template"), _TEXT),
-    "conn_limit": {"type": "int"},
-    "extensions": {"type": "list", "elements": "raw", "default": []},
-}
-_SLOT = {**_ENTRY, "database": _TEXT, "plugin": {"type": "str", "default": "pgoutput"}}
 
 
 def run(module: Module[PostgresqlSpec]) -> dict[str, Any]:
@@ -139,12 +118,12 @@ def run(module: Module[PostgresqlSpec]) -> dict[str, Any]:
     """
     spec, control = module.spec, module.client()
     remember_secrets(user["password"] for user in spec.users if user["password"])
-    control.line.require(spec.key, lines.POSTGRESQL)
+    control.series.require(spec.key, release_series.POSTGRESQL)
     observed = control.get(cluster_path(spec.namespace, spec.name))
     if observed:
         refuse(module, check_format(spec.key, get_setup(observed).format), "change")
     restore = spec.restore
-    stores = partial(open_store, module, control)
+    opener = partial(open_coordinator, module, control)
     if spec.preflight:
         if not observed:
             check_new_database(module, spec.preflight, control.get(cluster_path(*spec.etcd.split("/"))))
@@ -156,14 +135,14 @@ def run(module: Module[PostgresqlSpec]) -> dict[str, Any]:
     with ExitStack() as stack:
         lock = make_lock(module, stack)
         if observed:
-            return (continue_restore if restore else change)(module, observed, lock, stores)
-        return _create(module, lock, stores)
+            return (continue_restore if restore else change)(module, observed, lock, opener)
+        return _create(module, lock, opener)
 
 
-def _create(module: Module[PostgresqlSpec], lock: Callable[[], object], stores: OpenStore) -> dict[str, Any]:
+def _create(module: Module[PostgresqlSpec], lock: Callable[[], object], opener: OpenCoordinator) -> dict[str, Any]:
     """Create a PostgreSQL that has no Cluster yet, empty or from a backup, and wait until it serves clients.
 
-    Returns the result of the module. ``lock`` takes the Lease for the rest of the task, and ``stores`` opens the
+    Returns the result of the module. ``lock`` takes the Lease for the rest of the task, and ``opener`` opens the
     coordinator.
     """
     spec, control = module.spec, module.client()
@@ -174,15 +153,15 @@ def _create(module: Module[PostgresqlSpec], lock: Callable[[], object], stores: 
         return {"changed": True, "objects": []}
     rendering, settings = plan_new_cluster(module, etcd, state)
     if module.check_mode:
-        return create(module, rendering, settings, stores)
+        return create(module, rendering, settings, opener)
     with hold_lock(module, control, spec.operator_namespace, []):
         if control.get(path):  # another run's Cluster would have another scope and other passwords
             raise ModuleError(f"{spec.key}: another run has just created it. Run again.")
-        created = create(module, rendering, settings, stores)
+        created = create(module, rendering, settings, opener)
     if restore:
-        return join_results(created, finish_restore(module, rendering.cluster, lock, stores))
+        return join_results(created, finish_restore(module, rendering.cluster, lock, opener))
     roll = SetupRoll(module, connect_unmarked(module), rendering.cluster, lock)
-    return join_results(complete(roll, is_new=True), serve(roll, stores), created)
+    return join_results(complete(roll, is_new=True), serve(roll, opener), created)
 
 
 def _read_etcd(module: Module[PostgresqlSpec], control: Client) -> tuple[dict[str, Any] | None, QuorumState | None]:

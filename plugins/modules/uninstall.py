@@ -48,11 +48,6 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblock
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._run_lock import hold_lock
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.operations import UninstallSpec
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._uninstall.journal import (
-    Journal,
-    read_journal,
-    write_journal,
-)
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._uninstall.levels import (
     remove_access,
     remove_cilium,
@@ -64,11 +59,14 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._uninstall
     remove_operator_lease,
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._uninstall.plan import (
+    Journal,
     Plan,
     add_databases,
     add_unused_databases,
     find_clusters,
+    read_journal,
     refuse,
+    write_journal,
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._uninstall.remover import Remover
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._uninstall.rules.plan import (

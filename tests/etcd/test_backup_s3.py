@@ -12,7 +12,7 @@ import pytest
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._backup.backups import (
     LATEST,
-    Store,
+    BackupStore,
     delete_backup,
     find_backup,
     list_backups,
@@ -48,7 +48,7 @@ def options(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[dict[st
         yield {"folder": str(tmp_path / "folder"), "s3": {**store.options, "prefix": "etcd/", "profile": None}}
 
 
-def save(store: Store, digit: str) -> Backup:
+def save(store: BackupStore, digit: str) -> Backup:
     """Write a complete backup of ``SIZE`` bytes to the store, and return its description.
 
     The snapshot and the last part of the backup's name consist of repetitions of ``digit``.

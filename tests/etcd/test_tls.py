@@ -10,9 +10,11 @@ from uuid import uuid4
 
 import pytest
 
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.members import read_member
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.probe import make_member_command
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.rules.probe import parse_member_view
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.members import (
+    make_member_command,
+    read_member,
+)
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.rules.members import parse_member_view
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.certificates import find_first_expiry
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.authority import create_authority
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.tls import CERTIFICATE, CLIENT

@@ -22,7 +22,7 @@ NEVER_ACCEPTED = frozenset(
     | {"mesh.id_duplicate", "mesh.max_clusters", "mesh.name", "mesh.name_duplicate", "mesh.nodes", "mesh.pod_cidr"}
     | {"mesh.unreachable", "mesh.version", "placement.changed", "placement.duplicate", "placement.marked"}
     | {"restore.majority", "restore.names", "restore.no_survivor", "restore.not_marked", "restore.quorum"}
-    | {"restore.member_missing", "restore.not_empty", "restore.unclear", "version.feature", "version.other_line"}
+    | {"restore.member_missing", "restore.not_empty", "restore.unclear", "version.feature", "version.other_series"}
     | {"version.format"}
     | {"placement.replicas", "placement.unknown", "pods.metadata", "values.multi_cluster", "values.multi_cluster_set"}
     | {

@@ -8,10 +8,13 @@ from typing import Any
 
 import pytest
 
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.members import read_member, read_member_list
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.probe import make_member_command
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.members import (
+    make_member_command,
+    read_member,
+    read_member_list,
+)
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.reach import parse_endpoint_health
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.rules.probe import parse_member_view
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.rules.members import parse_member_view
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.members import read_members
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.database import Database
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.members import MemberSample

@@ -13,6 +13,7 @@ from typing import Any
 
 import pytest
 
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._context_names import RECORD_CONFIG_MAP
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._contexts import Contexts
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._execute import execute
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.context_record import update_record
@@ -35,7 +36,6 @@ from helpers.playbooks import (
 from helpers.specs import to_spec
 from lab.settings import Lab
 from publish.options import list_specs
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._context_names import RECORD_CONFIG_MAP
 
 NAMESPACE = "identity"
 STRANGER = "k8s-3"  # not in the inventory of these tests

@@ -11,8 +11,10 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.erro
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.links import check_links
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.database import Database
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.links import connect_members
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.links import list_links
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.links import (
+    connect_members,
+    list_links,
+)
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.objects import render
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.setup import Setup
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.shared import SharedSpec

@@ -6,7 +6,7 @@ import shutil
 from pathlib import Path
 from typing import Any
 
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._helm.outdated import list_outdated
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._helm.releases import list_outdated
 from helpers.failover import run_helm
 from helpers.kubeblocks import make_client
 from lab.settings import Lab

@@ -8,8 +8,8 @@ from typing import Any
 import pytest
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ModuleError
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.lines import OLDER
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.objects import object_path
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.release_series import OLDER
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks import stubs
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.database import Database
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
@@ -42,7 +42,7 @@ def create(lab: Lab, name: str) -> bool:
     """Create the stubs of the etcd ``name`` in both data planes, and return whether anything changed."""
     params = {"kubeconfig": str(lab.kubeconfig), "context": "control", "contexts": make_contexts(lab)}
     module = Module(to_spec(OneContextSpec, params | {"operator_namespace": NAMESPACE, "request_timeout": 60.0}))
-    return bool(stubs.create_stubs(module, Database(NAMESPACE, name, "etcd", CONTEXTS, 2, line=OLDER))["changed"])
+    return bool(stubs.create_stubs(module, Database(NAMESPACE, name, "etcd", CONTEXTS, 2, series=OLDER))["changed"])
 
 
 def delete(lab: Lab, context: str, *names: str) -> list[str]:

@@ -24,7 +24,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresq
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.setup import ANNOTATION, Setup
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.operations import UninstallSpec
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._uninstall import remover
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._uninstall.journal import Journal, write_journal
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._uninstall.plan import Journal, write_journal
 from helpers.kubeblocks import make_client, make_manifest, make_namespace, make_object
 from helpers.objects import create_node, create_objects
 from helpers.playbooks import call_module, make_contexts, write_kubeconfig

@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._context_names import RECORD_CONFIG_MAP
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.store import EtcdStore
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.coordinator import EtcdCoordinator
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ModuleError
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.objects import decode_secret, object_path
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.credentials import Credentials
@@ -38,7 +38,7 @@ def fence(database: LocalPostgreSQL, old: LocalCluster, *marked: LocalCluster, t
     setup = replace(database.setup, cluster_uids={context: get_uid(context) for context in database.clients})
     cluster = render(database.database, setup, "Delete").cluster
     clients = {name: client for name, client in database.clients.items() if client not in marked}
-    store = EtcdStore(database.etcd.clients, database.etcd.database, ())
+    store = EtcdCoordinator(database.etcd.clients, database.etcd.database, ())
     store.add_user(None, Credentials(setup.scope, database.passwords["etcd"]), setup.prefix)
     return database.call(
         lambda module: fence_replaced_clusters(module, clients, cluster, bool, lambda _key: store),

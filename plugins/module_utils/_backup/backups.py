@@ -17,7 +17,7 @@ from .rules.retention import find_doubt
 LATEST = "latest"
 
 
-class Store(Protocol):
+class BackupStore(Protocol):
     """Describe a place that keeps the files of backups: a folder of this host, or a bucket in a store.
 
     Each file appears under its name only when it is complete. The methods raise ModuleError.
@@ -52,7 +52,7 @@ class Store(Protocol):
         """Delete a file and its temporary file, as far as they exist."""
 
 
-def open_store(spec: StoreSpec) -> Store:
+def open_store(spec: StoreSpec) -> BackupStore:
     """Return the bucket that a module's option ``s3`` names, or else the folder in its option ``folder``.
 
     Raises ModuleError if the options cannot be used.
@@ -61,7 +61,7 @@ def open_store(spec: StoreSpec) -> Store:
     return Bucket(spec.s3, folder) if spec.s3 else folder
 
 
-def list_backups(store: Store, database: str) -> tuple[list[Backup], dict[str, int]]:
+def list_backups(store: BackupStore, database: str) -> tuple[list[Backup], dict[str, int]]:
     """Read the manifests of a database's backups, including the backups that are not complete.
 
     ``database`` is the result of ``make_database_key``. Returns the backups, the oldest first, and the size in bytes of
@@ -72,7 +72,7 @@ def list_backups(store: Store, database: str) -> tuple[list[Backup], dict[str, i
     return [backup for backup in parsed if backup], sizes
 
 
-def find_backup(store: Store, name: str, database: str) -> Backup:
+def find_backup(store: BackupStore, name: str, database: str) -> Backup:
     """Return the complete backup with this name, or the latest one of ``database`` if the name is ``latest``.
 
     A backup that is named may belong to another database. Raises ModuleError if the backup does not exist or is
@@ -95,12 +95,12 @@ def find_backup(store: Store, name: str, database: str) -> Backup:
     )
 
 
-def write_manifest(store: Store, backup: Backup) -> None:
+def write_manifest(store: BackupStore, backup: Backup) -> None:
     """Write the manifest of a backup next to its snapshot, or replace it. Raises ModuleError."""
     store.write(backup.manifest, backup.to_json().encode())
 
 
-def delete_backup(store: Store, backup: Backup) -> None:
+def delete_backup(store: BackupStore, backup: Backup) -> None:
     """Delete the snapshot and the manifest of a backup.
 
     A complete backup first gets the state DELETING in its manifest, so that the next run finishes an interrupted

@@ -47,7 +47,7 @@ def probe_addresses(
     module: Module[EndpointsSpec],
     contexts: Contexts,
     clusters: Mapping[str, Mapping[str, Any]],
-    members: Sequence[rules.Member],
+    members: Sequence[rules.ReachableMember],
 ) -> tuple[dict[str, dict[str, str]], dict[str, str]]:
     """Test all addresses of the members from this host and from inside every cluster that answered, all at once.
 

@@ -13,9 +13,9 @@ from .._findings.finding import select_blocking
 from .._kube.client import Client
 from .._kube.errors import ModuleError
 from .._kube.exposure import CLOUDS, LOAD_BALANCER, check_load_balancers
-from .._kube.lines import APPS, ETCD_SETTINGS, POD_SETTINGS, TLS
 from .._kube.objects import Change, collection_path, object_path, plan_changes, summarize_steps
 from .._kube.quantities import parse_size
+from .._kube.release_series import APPS, ETCD_SETTINGS, POD_SETTINGS, TLS
 from .._kubeblocks.cluster_copies import require_unused_name
 from .._kubeblocks.definitions import require_version, wait_for_definition
 from .._kubeblocks.protection import check_protection, finish_deletion
@@ -60,7 +60,7 @@ def require_features(module: Module[EtcdSpec]) -> None:
         ETCD_SETTINGS: any(settings),
         POD_SETTINGS: changes_members(make_pod_settings(spec)),
     }
-    module.client().line.require(key, *filter(requested.get, requested))
+    module.client().series.require(key, *filter(requested.get, requested))
 
 
 def require_requested_tls(module: Module[EtcdSpec]) -> None:
@@ -93,7 +93,7 @@ def apply_cluster(
     data_planes = Contexts(spec).data
     placement, clouds = _choose_placement(spec, data_planes, observed), _choose_clouds(module, observed)
     desired = make_cluster(replace(spec, placement=placement, peer_clouds=clouds))
-    desired["apiVersion"] = client.line.get_api(APPS)
+    desired["apiVersion"] = client.series.get_api(APPS)
     _require_safe_exposure(spec)
     if observed:
         _require_protection(module, observed)
@@ -101,7 +101,7 @@ def apply_cluster(
     if observed is None:
         _require_creatable(spec, client, desired, placement)
     _keep_resolved_definition(observed, desired)
-    if observed is None and ETCD_SETTINGS not in client.line.lacks:
+    if observed is None and ETCD_SETTINGS not in client.series.lacks:
         desired["spec"]["componentSpecs"][0]["configs"] = [make_reference(spec.name)]
     keep_other_settings(observed, desired)
     add_pod_settings(desired, make_pod_settings(spec))

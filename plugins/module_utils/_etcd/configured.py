@@ -10,9 +10,9 @@ from typing import Any
 
 from .._kube.client import Client
 from .._kube.errors import ApiError, ModuleError, get_reason
-from .._kube.lines import ETCD_SETTINGS
 from .._kube.parallel import query_all
 from .._kube.probe_pod import CONNECT_SCRIPT, make_connect_environment, parse_connect_times
+from .._kube.release_series import ETCD_SETTINGS
 from .._kubeblocks.rules.agreement import choose_version, list_versions
 from .._module import Module
 from .._run_lock import hold_lock
@@ -231,10 +231,10 @@ def apply_settings(module: Module[EtcdSpec]) -> dict[str, Any]:
     source = etcd.read_source() if etcd else ""
     if etcd and source:
         return change_settings_of(module, etcd, source)
-    if etcd and ETCD_SETTINGS not in etcd.database.line.lacks and (settings := etcd.find_interrupted_update()):
+    if etcd and ETCD_SETTINGS not in etcd.database.series.lacks and (settings := etcd.find_interrupted_update()):
         used, round_trip = etcd.read_members()
         return _apply(module, etcd, settings, used, copies_only=True) | {"round_trip": round(round_trip, 1)}
-    if ETCD_SETTINGS not in module.client().line.lacks:
+    if ETCD_SETTINGS not in module.client().series.lacks:
         module.display(f"{_get_name(module)}: {obstacle or 'it has no configuration of its own'}: settings not changed")
     return {"changed": False, "settings": {}, "round_trip": 0.0, "restarted": []}
 

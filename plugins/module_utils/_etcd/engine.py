@@ -22,10 +22,9 @@ from .._kubeblocks.stubs import find_missing_stub
 from .._module import Module
 from .._spec.operations import RepairSpec, RestoreSpec
 from .leader import EtcdLeaderMove
-from .members import read_member
+from .members import make_member_command, read_member
 from .pod_settings import prepare_takeover
 from .ports import inspect_ports
-from .probe import make_member_command
 from .reach import time_addresses
 from .render import FORMATS
 from .repair.database import repair_database
@@ -36,9 +35,8 @@ from .restore.from_backup import restore_backup
 from .role_labels import update_role_labels
 from .rules.cluster_object import ETCD
 from .rules.configuration import METRICS_PORT
-from .rules.members import find_alarms, find_changed_urls, find_member_problems
+from .rules.members import find_alarms, find_changed_urls, find_member_problems, parse_member_view
 from .rules.placement import check_failure_domains, check_replicas
-from .rules.probe import parse_member_view
 from .rules.services import CLIENT_PORT, PEER_PORT
 from .rules.space import find_space_problems
 from .tls import list_copies

@@ -71,7 +71,7 @@ class _Ports:
 
     def check_policies(self) -> list[Finding]:
         """Return a finding if the NetworkPolicies of this cluster leave KubeBlocks' agent in the members open."""
-        return rules.check_policies(self.client.context, self.list_policies(), self.list_labels(), self.database.line)
+        return rules.check_policies(self.client.context, self.list_policies(), self.list_labels(), self.database.series)
 
     def read_result(self) -> str:
         """Read the result of the last check of the ports from its ConfigMap: OPEN, CLOSED, UNKNOWN, or "" if none."""
@@ -230,7 +230,7 @@ def _try_agents(ports: _Ports, probe: str) -> str:
     hosts = [pod["status"]["podIP"] for pod in pods if is_host(pod["status"].get("podIP", ""))]
     count_from_outside = partial(ports.count_reached, probe, PROBE_CONTAINER, hosts)
     are_reached = count_from_outside([PEER_PORT]) == len(pods) > 0
-    if count_from_outside(ports.database.line.agent_ports.values()):
+    if count_from_outside(ports.database.series.agent_ports.values()):
         return rules.OPEN
     names = [pod["metadata"]["name"] for pod in pods]
     do_listen = are_reached and all(ports.count_reached(name, ETCD_CONTAINER, ["127.0.0.1"], [agent]) for name in names)

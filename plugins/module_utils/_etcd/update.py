@@ -16,6 +16,7 @@ from typing import Any
 
 from .._kube.client import JSON_PATCH
 from .._kube.errors import ApiError, ModuleError
+from .._kube.ownership import is_being_deleted
 from .._kube.wait import wait_until
 from .._kubeblocks.clusters import cluster_path
 from .._kubeblocks.definitions import require_version
@@ -219,7 +220,7 @@ class _ImageRoll(Roll):
 
     def _describe(self, pod: str, body: Mapping[str, Any] | None, sample: MemberSample | None) -> RollMember:
         """Describe one member for the roll: whether it has old images, is healthy, is down, and leads."""
-        if body is None or sample is None or body["metadata"].get("deletionTimestamp"):
+        if body is None or sample is None or is_being_deleted(body):
             return RollMember(pod)
         # A service mesh may have added a container.
         reason = "" if _get_images(body["spec"]).items() >= self._images.items() else "another version"

@@ -25,7 +25,7 @@ def plan_policy(
     there, both as ``namespace/name``. Without a marked context, the steps remove the policy. Nothing is written. Raises
     ModuleError if the policy is needed and somebody else has made an object of its name.
     """
-    desired = make_policy(marked, affected, former, client.line)
+    desired = make_policy(marked, affected, former, client.series)
     observed = [client.get(object_path(body)) for body in desired]
     if not marked:
         # The binding is removed first, because it refers to the policy.

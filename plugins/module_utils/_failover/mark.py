@@ -7,27 +7,31 @@ If a run is killed, the next run finishes its work.
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
+from contextlib import suppress
 from dataclasses import asdict, dataclass, replace
 from typing import Any
 
 from .._contexts import Contexts
+from .._engines import get_engine
 from .._findings.finding import Finding, select_blocking
-from .._health.observe import format_verdicts
+from .._health.observe import HealthReport, format_verdicts
 from .._health.rules.verdict import OBSERVER_ISOLATED, UNKNOWN
+from .._kube.client import Client
 from .._kube.cluster_info import note_response
-from .._kube.errors import ModuleError
+from .._kube.errors import ApiError, ModuleError, get_reason
 from .._kube.objects import Change, Removal
 from .._kube.parallel import query_all
 from .._kubeblocks.former_members import find_former_pods, make_findings
 from .._kubeblocks.marks import Marks, write_marks
+from .._kubeblocks.roll import get_pod_path
+from .._kubeblocks.rules.database import Database
 from .._kubeblocks.rules.marks import STATE_MARKED
-from .._kubeblocks.rules.quorum import SAFE
+from .._kubeblocks.rules.quorum import LOST, SAFE, calculate_quorum
+from .._kubeblocks.volumes import get_claim_path
 from .._module import Module
 from .._spec.failover import FailoverSpec
 from . import admission_policy
-from .leaders import move_leaders
 from .mark_record import make_marks
-from .missing_pods import list_restored_by_mark
 from .operator_state import make_facts, select_reachable
 from .operator_update import HELM, UpdateMethod
 from .plan import (
@@ -45,6 +49,7 @@ from .pod_order import apply_pod_order, plan_pod_order
 from .returning import connect_survivors
 from .rollback import roll_back_on_error, undo_failed_rollout
 from .rules.mark import MAINTENANCE, check_mark
+from .rules.missing_pods import Survivors, is_restored_by_mark
 from .stand_in_services import StandInPlan, apply_stand_ins, plan_stand_ins
 from .tokens import create_new_tokens, store_new_tokens
 
@@ -54,6 +59,7 @@ _NO_POLICY = (
     "this API server does not support ValidatingAdmissionPolicy, so changes that marked contexts would miss are not "
     "prevented"
 )
+_SECONDS = 120.0  # for all databases, which are queried at once
 
 
 def mark_contexts(module: Module[FailoverSpec]) -> dict[str, Any]:
@@ -291,3 +297,96 @@ def _list_blockers(
     lines += [f"{key}: {quorum['message']}" for key, quorum in quorums.items() if quorum["verdict"] != SAFE]
     lines += [f"Helm cannot write the mark: {method.reason}"] if method.reason else []
     return lines + list_unverified(plan.health, plan.marked_after)
+
+
+def move_leaders(plan: FailoverPlan) -> list[str]:
+    """Move the leader of each database out of the contexts that are about to be marked for maintenance.
+
+    Returns a line for each leader that was moved, or could not be moved. Check mode only says what would move. Nothing
+    happens for another purpose than maintenance, or in a simulation.
+
+    A failure is a warning and does not prevent the mark. The database then elects a new leader itself when the cluster
+    stops, which takes an etcd about two seconds. Whether it can do so was checked before.
+    """
+    spec = plan.module.spec
+    if spec.purpose != MAINTENANCE or spec.simulate or not plan.to_mark:
+        return []
+    databases = {
+        database.key: database
+        for database in plan.health.databases.supported
+        if any(database.members_in(context) for context in plan.to_mark)
+    }
+    lines, problems = query_all(databases, lambda key: _move_leader(plan, databases[key]), _SECONDS)
+    for key, problem in problems.items():
+        plan.module.warn(
+            f"{key}: its leader was not moved, so writes may stop for some seconds when the cluster stops: "
+            f"{get_reason(problem).rstrip('.')}. To try again, run switchover with "
+            f"switchover_avoid: [{', '.join(plan.to_mark)}]."
+        )
+    moved = [line for line in lines.values() if line]
+    plan.module.display(*moved)
+    return moved + [f"{key}: its leader was not moved: {get_reason(problem)}" for key, problem in problems.items()]
+
+
+def _move_leader(plan: FailoverPlan, database: Database) -> str:
+    """Move the leader of one database out of the marked contexts, and return a line about it, or "" if it may stay.
+
+    Raises ApiError or ModuleError if the leader has to move and cannot.
+    """
+    move = get_engine(database.definition).leader_move(
+        plan.clients, database, plan.state.marked, avoided=plan.marked_after
+    )
+    choice = move.choose()
+    if choice.problem:
+        raise ModuleError(choice.problem)
+    if not choice.target:
+        return ""
+    if plan.module.check_mode:
+        return f"{database.key}: the leader would move from {choice.leader} to {choice.target}"
+    return f"{database.key}: the leader moved from {choice.leader} to {move.apply(choice).leader}"
+
+
+def list_restored_by_mark(health: HealthReport, clients: Mapping[str, Client], marked: Sequence[str]) -> list[str]:
+    """Return the keys of the databases that cannot write now, and will when these contexts are marked.
+
+    Such a database, or its coordinator, has members with a volume but without a Pod. The operator creates those Pods as
+    soon as the marks let it work again.
+    """
+    databases = {each.key: each for each in health.databases.supported}
+    clusters = health.databases.clusters or {}
+    restored = []
+    for key, database in databases.items():
+        state = health.quorum_without(key, marked)
+        if state and state.verdict != LOST:
+            continue
+        cluster = clusters[f"{database.namespace}/{database.name}"]
+        coordinator_key = get_engine(database.definition).get_coordinator(cluster)
+        if coordinator_key and coordinator_key not in databases:
+            continue
+        coordinator = _count_survivors(health, clients, databases[coordinator_key], marked) if coordinator_key else None
+        if is_restored_by_mark(_count_survivors(health, clients, database, marked), coordinator):
+            restored.append(key)
+    return restored
+
+
+def _count_survivors(
+    health: HealthReport, clients: Mapping[str, Client], database: Database, marked: Sequence[str]
+) -> Survivors:
+    """Count the members of a database that run, or only lack a Pod, in the reachable and unmarked clusters."""
+    views = health.samples[-1]["members"].get(database.key, {})
+    away = {*marked, *health.unreachable}
+    pods = [pod for pod in database.pods if database.get_context(pod) in clients.keys() - away]
+    running = [pod for pod in pods if pod in views and views[pod]["voters"]]
+    without_pod = [pod for pod in pods if pod not in running and _lacks_only_pod(clients, database, pod)]
+    has_quorum = calculate_quorum(health.members.get(database.key, []), marked).verdict != LOST
+    return Survivors(database.replicas, has_quorum, len(running), len(without_pod))
+
+
+def _lacks_only_pod(clients: Mapping[str, Client], database: Database, pod: str) -> bool:
+    """Return whether a member has an intact volume and no Pod, or False if its cluster does not answer."""
+    client = clients[database.get_context(pod)]
+    with suppress(ApiError):
+        claim = client.get(get_claim_path(database, pod))
+        is_intact = claim and claim["status"].get("phase") == "Bound" and "deletionTimestamp" not in claim["metadata"]
+        return bool(is_intact) and client.get(get_pod_path(database, pod)) is None
+    return False

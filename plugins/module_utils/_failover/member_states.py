@@ -7,7 +7,7 @@ from functools import partial
 from typing import Any
 
 from .._engines import ETCD, get_engine
-from .._etcd.last_log import read_start_failure
+from .._etcd.members import read_start_failure
 from .._kube.errors import ApiError
 from .._kubeblocks.clusters import get_volume_templates
 from .._kubeblocks.keeper_pod import has_ended
@@ -15,10 +15,10 @@ from .._kubeblocks.restores import list_old_members, read_restores
 from .._kubeblocks.rules.database import Database
 from .._kubeblocks.rules.former_members import find_former_clusters
 from .plan import FailoverPlan
-from .rules.unmark import BEHIND, EMPTY, NEVER_MADE, STATE_UNKNOWN, MemberState, MemberTraces, get_member_state
+from .rules.unmark import BEHIND, EMPTY, NEVER_MADE, STATE_UNKNOWN, MemberTraces, ReturningMember, get_member_state
 
 
-def read_member_states(plan: FailoverPlan, context: str) -> tuple[list[MemberState], dict[str, int]]:
+def read_member_states(plan: FailoverPlan, context: str) -> tuple[list[ReturningMember], dict[str, int]]:
     """Return the state of each member in a returned context, and the number of voters of each of their databases.
 
     For a member that is not a healthy voter, its Pod and its volumes are read. Its state is unknown if that fails. If
@@ -44,7 +44,7 @@ def read_member_states(plan: FailoverPlan, context: str) -> tuple[list[MemberSta
             if get_engine(database.definition).fills_empty_volumes:
                 state = {EMPTY: NEVER_MADE, STATE_UNKNOWN: BEHIND}.get(state, state)
             former_voters = restores[database.key].get("voters", 0) if was_given_up else len(database.pods)
-            members.append(MemberState(f"{database.key} {pod}", database.key, state, former_voters))
+            members.append(ReturningMember(f"{database.key} {pod}", database.key, state, former_voters))
     return members, voters
 
 

@@ -138,7 +138,7 @@ def _find_credential_problem(plan: FailoverPlan, context: str, new_token: str | 
         return "its Secret has no token for this context"
     operator = plan.clients[context].with_token(token)
     try:
-        missing = find_missing_operator_permissions(operator, plan.control_plane.line)
+        missing = find_missing_operator_permissions(operator, plan.control_plane.series)
     except ApiError as problem:
         return problem.reason
     return f"it may not {missing[0]}" if missing else ""

@@ -12,10 +12,9 @@ from collections.abc import Mapping
 from .._contexts import Contexts
 from .._kube.errors import ModuleError, get_reason
 from .._kube.parallel import query_all
-from .._kubeblocks.operator_secret import create_operator_token, is_refused, write_tokens
+from .._kubeblocks.operator_secret import create_operator_token, get_token_lifetimes, is_refused, write_tokens
 from .._kubeblocks.rules.operator import token_key
 from .._kubeblocks.rules.tokens import is_overdue
-from .._kubeblocks.tokens import get_token_lifetimes
 from .plan import FailoverPlan
 
 _TEST_SECONDS, _CREATE_SECONDS = 6.0, 30.0  # for all clusters, which are asked at once

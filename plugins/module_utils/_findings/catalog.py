@@ -258,7 +258,7 @@ PREFLIGHT = (
         "the inventory asks for something that [KubeBlocks 0.9 lacks](versions.md#kubeblocks-09)",
     ),
     Kind(
-        "version.other_line",
+        "version.other_series",
         NEVER,
         "the clusters are set up for 0.9, and the inventory has 1.0, or the other way round",
     ),

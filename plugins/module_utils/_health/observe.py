@@ -14,7 +14,7 @@ from .._contexts import Contexts
 from .._engines import get_engine
 from .._kube.errors import ModuleError
 from .._kubeblocks.clusters import Databases
-from .._kubeblocks.rules.quorum import Member, QuorumState, add_coordinator, assume_lost, calculate_quorum
+from .._kubeblocks.rules.quorum import QuorumMember, QuorumState, add_coordinator, assume_lost, calculate_quorum
 from .._module import Module
 from .._report import format_table
 from .._spec.failover import HealthSpec
@@ -32,7 +32,7 @@ class HealthReport:
 
     samples: Sequence[HealthSample]
     verdicts: Mapping[str, rules.Verdict]  # one for each data plane
-    members: Mapping[str, Sequence[Member]]  # database → its member list, empty if no member returned that list
+    members: Mapping[str, Sequence[QuorumMember]]  # database → its member list, empty if no member returned that list
     failure_domains: Mapping[str, str]  # context → its declared failure domain
     no_pod_reason: str  # why no Pod of the control plane was queried, or "" if there was such a Pod
     completed_at: float  # in seconds of the monotonic clock

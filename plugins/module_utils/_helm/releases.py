@@ -1,5 +1,9 @@
 # Private to this collection.
-"""Run helm to render charts, and read and write the records of releases that Helm keeps in a cluster."""
+"""Run helm to render charts, and read and write the records of releases that Helm keeps in a cluster.
+
+The records show which releases need no upgrade, without starting helm. In doubt, a release counts as outdated, so that
+Helm decides. A release whose last upgrade has failed or was killed is made ready for the next one.
+"""
 
 from __future__ import annotations
 
@@ -10,7 +14,7 @@ import json
 import re
 import shutil
 import subprocess
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
@@ -28,6 +32,11 @@ _HELM_3 = ((3, 17), (4, 0))  # the lowest supported version of helm, and the fir
 _HELM_4 = ((3, 17), (5, 0))
 
 HelmVersions = tuple[tuple[int, int], tuple[int, int]]
+# kubernetes.core changes nothing if the user's values equal those in Helm's newest record of the release. With this
+# additional value in the record, they never do.
+_UNFINISHED = {"kubeblocks.multicluster": "unfinished"}
+Body = Mapping[str, Any]
+_WORKLOADS = ("Deployment", "DaemonSet", "StatefulSet", "Job", "CronJob")
 
 
 @dataclass
@@ -221,3 +230,116 @@ def write_release(client: Client, record: Mapping[str, Any], release: Mapping[st
     packed = base64.b64encode(base64.b64encode(gzip.compress(json.dumps(release).encode()))).decode()
     body = {"metadata": {"labels": {"status": release["info"]["status"]}}, "data": {"release": packed}}
     client.patch(release_secret_path(record["namespace"], record["secret"]), body)
+
+
+def list_outdated(client: Client, namespace: str, charts: Sequence[Mapping[str, Any]]) -> list[str]:
+    """Return the names of the Helm releases that are not deployed, or may differ from their chart and values.
+
+    Each entry of ``charts`` has the name of its ``release``, the chart's ``ref`` and ``version``, and the ``values``.
+    Raises ApiError.
+    """
+    deployed = {
+        each["name"]: each["secret"] for each in list_releases(client, namespace) if each["status"] == "deployed"
+    }
+
+    def is_current(chart: Mapping[str, Any]) -> bool:
+        try:
+            release = read_release(client, namespace, deployed[chart["release"]])
+            has_values = (release.get("config") or {}) == chart["values"]
+            return bool(has_values) and _is_same_chart(release["chart"], chart["ref"], chart["version"])
+        except (LookupError, OSError, TypeError, ValueError):
+            return False
+
+    return [chart["release"] for chart in charts if not is_current(chart)]
+
+
+def _is_same_chart(recorded: Mapping[str, Any], ref: str, version: str | None) -> bool:
+    """Return whether the chart in Helm's record of a release is certainly the chart that ``ref`` names.
+
+    A published version never changes. The files in a directory can change, so they are compared. Helm does not record
+    the files of subcharts, so a directory with subcharts never counts as the same chart.
+    """
+    folder, metadata = Path(ref).expanduser(), recorded["metadata"]
+    if not folder.exists():
+        is_published = "/" not in ref or ref.startswith("oci://")
+        return is_published and (metadata["name"], metadata["version"]) == (folder.name, version)
+    (own,) = parse_yaml((folder / "Chart.yaml").read_text())
+    paths = [path for path in (folder / "templates").rglob("*") if path.is_file()]
+    paths += [folder / entry["name"] for entry in recorded.get("files") or [] if _is_inside(folder, entry["name"])]
+    entries = [*recorded["templates"], *(recorded.get("files") or [])]
+    return (
+        all(own.get(key) == metadata.get(key) for key in ("name", "version", "appVersion"))
+        and not (folder / "charts").exists()
+        and parse_yaml((folder / "values.yaml").read_text()) == [recorded["values"]]
+        and {str(path.relative_to(folder)): path.read_bytes() for path in paths}
+        == {entry["name"]: base64.b64decode(entry["data"]) for entry in entries}
+    )
+
+
+def _is_inside(folder: Path, name: str) -> bool:
+    """Return whether a relative path stays inside a folder, which matters because the path comes from a cluster."""
+    return (folder / name).resolve().is_relative_to(folder.resolve())
+
+
+def clear_unfinished(client: Client, record: Mapping[str, Any]) -> None:
+    """Change Helm's records of a failed or interrupted release so that the next upgrade can run.
+
+    ``record`` is the newest revision, from ``list_releases``. The record of an interrupted first installation is
+    deleted. Any other revision becomes ``failed``, and the last deployed one becomes ``superseded``. Nothing that runs
+    is changed, and the call can be repeated after an interruption. Raises ApiError.
+
+    Helm finds out what to remove from the last successful revision. So what only the unfinished upgrade has set would
+    remain, and could make the next upgrade fail too. If there is no successful revision, Helm uses the failed one.
+    """
+    if record["status"] == "pending-install":
+        # The upgrade hooks of a chart may need objects that do not exist yet. Helm takes over those that do.
+        client.delete(release_secret_path(record["namespace"], record["secret"]))
+        return
+    _set_status(client, record, "failed", **_UNFINISHED)
+    deployed = list_releases(client, record["namespace"], status="deployed")
+    for previous in [each for each in deployed if each["name"] == record["name"]]:
+        _set_status(client, previous, "superseded")
+
+
+def _set_status(client: Client, record: Mapping[str, Any], status: str, **values: Any) -> None:
+    """Set the status in Helm's record of one revision, and add ``values`` to the user's values in that record."""
+    release = read_release(client, record["namespace"], record["secret"])
+    release["info"]["status"] = status
+    release["config"] = {**(release.get("config") or {}), **values}
+    write_release(client, record, release)
+
+
+def _find_containers(value: Any) -> Iterator[Body]:
+    """Yield the containers and init containers of a Pod or of a Pod template that is nested in dictionaries."""
+    if isinstance(value, Mapping):
+        for key, inner in value.items():
+            yield from (inner or []) if key in ("containers", "initContainers") else _find_containers(inner)
+
+
+def _select_releases(releases: Sequence[Body], versions: Collection[str]) -> list[Body]:
+    """Return the entries of ComponentVersions that offer these versions of a database.
+
+    An empty version selects the newest one, as it does in KubeBlocks.
+    """
+    offered = [each["serviceVersion"] for each in releases]
+    newest = max(offered, key=lambda version: [*map(int, re.findall(r"\d+", version))], default="")
+    return [each for each in releases if each["serviceVersion"] in {version or newest for version in versions}]
+
+
+def list_images(objects: Iterable[Body], versions: Collection[str]) -> set[str]:
+    """Return the images that the workloads and the KubeBlocks addons among these rendered objects use.
+
+    An addon offers several versions of its database. Only the images for ``versions`` are returned, where "" means the
+    newest.
+    """
+    by_kind: dict[str, list[Body]] = {}
+    for body in objects:
+        by_kind.setdefault(body.get("kind", ""), []).append(body)
+    offered = [each for body in by_kind.get("ComponentVersion", []) for each in body["spec"]["releases"]]
+    releases = _select_releases(offered, versions)
+    replaced = {name for each in releases for name in each["images"]}
+    containers = [each for kind in _WORKLOADS for body in by_kind.get(kind, []) for each in _find_containers(body)]
+    for body in by_kind.get("ComponentDefinition", []):
+        containers += [each for each in _find_containers(body) if each["name"] not in replaced]
+    images = {image for each in releases for image in each["images"].values()}
+    return images | {each["image"] for each in containers if each.get("image")}

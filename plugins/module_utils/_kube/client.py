@@ -21,6 +21,7 @@ from urllib.parse import urlencode
 from .errors import (
     ApiError,
     CredentialError,
+    NoResponseError,
     describe_path,
     describe_resource,
     lacks_credential,
@@ -30,9 +31,9 @@ from .errors import (
 )
 from .exec_stream import ExecStream, open_websocket
 from .kubeconfig import ClientConfig, load_access
-from .lines import APPS, CURRENT, LINES, OLDER, Line
 from .ownership import FIELD_MANAGER
 from .parallel import run_limited
+from .release_series import ALL_SERIES, APPS, CURRENT, OLDER, ReleaseSeries
 from .response import Response, ResponseLimitError, get_retry_pause, read_error_message, read_pages, read_response
 
 with suppress(ImportError):  # _execute.execute reports a missing package, and how to install it
@@ -71,7 +72,7 @@ class Client:
         self.access = load_access(self.config)
         self._connections: tuple[str | None, Any] | None = None
         self._unchecked_uid = self.config.uid
-        self._line: Line | None = None
+        self._line: ReleaseSeries | None = None
 
     @property
     def configuration(self) -> Any:
@@ -150,26 +151,26 @@ class Client:
         return Path(path).read_bytes() if path else b""
 
     @property
-    def line(self) -> Line:
+    def series(self) -> ReleaseSeries:
         """Return the release series of KubeBlocks in this cluster, or 1.0 if the cluster has no KubeBlocks.
 
         Callers always write the API paths of 1.0, and the client translates them for an older series. Raises ApiError.
         """
         return self.read_line() or CURRENT
 
-    def read_line(self) -> Line | None:
+    def read_line(self) -> ReleaseSeries | None:
         """Find out the release series of KubeBlocks from the API version in which the server offers Clusters.
 
         Returns None if the server offers no Clusters. Once a series is found, it is remembered. Raises ApiError.
         """
-        if not self._line and (found := next(filter(self._has_clusters, LINES), None)):
+        if not self._line and (found := next(filter(self._has_clusters, ALL_SERIES), None)):
             # The CRDs of 1.0 also serve the older API, and may have arrived between the two requests.
             self._line = CURRENT if found is not CURRENT and self._has_clusters(CURRENT) else found
         return self._line
 
-    def _has_clusters(self, line: Line) -> bool:
+    def _has_clusters(self, series: ReleaseSeries) -> bool:
         """Return whether the server offers the kind Cluster in the API version of this release series."""
-        return "Cluster" in self.read_kinds(line.get_api(APPS))
+        return "Cluster" in self.read_kinds(series.get_api(APPS))
 
     def read_kinds(self, api_version: str) -> set[str]:
         """Return the kinds that the server offers in one version of an API group, such as ``apps/v1``.
@@ -386,7 +387,7 @@ class Client:
             raise ApiError(self.context, verb, describe_path(path), f"{self.server}: {problem}") from problem
         except (urllib3.exceptions.HTTPError, ssl.SSLError, OSError) as problem:
             raise self._make_connection_error(verb, path, problem) from problem
-        if response.status == 404 and OLDER.translate(path) != path and self.line is OLDER:
+        if response.status == 404 and OLDER.translate(path) != path and self.series is OLDER:
             request = {"content_type": content_type, "accept": accept}
             return self._request(verb, path, body=body, query=query, missing_ok=missing_ok, **request)
         if response.status >= 400 and not (response.status == 404 and missing_ok):
@@ -427,10 +428,12 @@ class Client:
     def _make_connection_error(self, verb: str, path: str, problem: BaseException) -> ApiError:
         """Return the ApiError for a server that does not respond, or whose certificate is not accepted."""
         reason = _find_innermost_reason(problem)
-        certificate_hint = suggest_certificate_fix(reason)
-        state = "has a certificate that is not accepted" if certificate_hint else "does not respond"
-        hint = certificate_hint or "Check that the cluster is running and that this address is reachable from here."
-        return ApiError(self.context, verb, describe_path(path), f"{self.server} {state}: {reason}", hint=hint)
+        target = describe_path(path)
+        if hint := suggest_certificate_fix(reason):
+            reason = f"{self.server} has a certificate that is not accepted: {reason}"
+            return ApiError(self.context, verb, target, reason, hint=hint)
+        hint = "Check that the cluster is running and that this address is reachable from here."
+        return NoResponseError(self.context, verb, target, f"{self.server} does not respond: {reason}", hint=hint)
 
 
 def check_write() -> None:

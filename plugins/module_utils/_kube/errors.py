@@ -45,6 +45,10 @@ class ApiError(Exception):
         return f"{self.context}: cannot {self.verb} {self.target}: {self.reason.rstrip('.')}{code}.{hint}"
 
 
+class NoResponseError(ApiError):
+    """Report that an API server does not respond."""
+
+
 class CredentialError(ApiError):
     """Report that the kubeconfig has no valid credential for a context.
 
@@ -157,5 +161,5 @@ def is_access_problem(problem: Exception) -> bool:
     return (
         isinstance(problem, CredentialError)
         or 400 <= problem.status < 429
-        or not (problem.status or "does not respond" in problem.reason)
+        or not (problem.status or isinstance(problem, NoResponseError))
     )

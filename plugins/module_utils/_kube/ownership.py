@@ -43,3 +43,8 @@ def describe_foreign_object(context: str, body: Mapping[str, Any], labels: Mappi
         "Rename it, or let this collection take it over by adding the label "
         f"{make_selector(labels or OWN_LABELS)}."
     )
+
+
+def is_being_deleted(body: Mapping[str, Any]) -> bool:
+    """Return whether the deletion of a Kubernetes object has begun, and waits for finalizers or a grace period."""
+    return bool(body["metadata"].get("deletionTimestamp"))

@@ -16,11 +16,11 @@ from .._findings import commands
 from .._findings.finding import Finding, Severity, advise
 from .._kube.client import Client
 from .._kube.errors import ModuleError, get_reason
-from .._kube.lines import APPS, get_cluster_line
 from .._kube.networks import is_host
 from .._kube.objects import collection_path, object_path
 from .._kube.ownership import OWN_LABELS, make_selector
 from .._kube.parallel import query_all
+from .._kube.release_series import APPS, get_cluster_series
 from .._module import Module
 from .._spec.shared import DatabaseName, DatabaseSpec
 from .clusters import cluster_path
@@ -40,7 +40,7 @@ def make_manifest(cluster: Mapping[str, Any]) -> dict[str, Any]:
     metadata = cluster["metadata"]
     annotations = metadata.get("annotations") or {}
     return {
-        "apiVersion": get_cluster_line(cluster).get_api(APPS),
+        "apiVersion": get_cluster_series(cluster).get_api(APPS),
         "kind": "Cluster",
         "metadata": {
             "namespace": metadata["namespace"],

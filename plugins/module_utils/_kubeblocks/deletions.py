@@ -16,6 +16,7 @@ from itertools import product
 from .._kube.client import Client
 from .._kube.errors import ApiError
 from .._kube.objects import collection_path
+from .._kube.ownership import is_being_deleted
 from .._kube.wait import wait_until
 from .._module import Module
 from .._report import shorten_list
@@ -70,7 +71,7 @@ def _list_deleted(control: Client) -> list[str]:
     return [
         key
         for key, cluster in list_clusters(control).items()
-        if cluster["metadata"].get("deletionTimestamp") and get_placement(cluster) and not is_protected(cluster)
+        if is_being_deleted(cluster) and get_placement(cluster) and not is_protected(cluster)
     ]
 
 

@@ -10,6 +10,7 @@ from .._contexts import Contexts
 from .._findings.finding import Finding
 from .._kube.client import Client
 from .._kube.cluster_info import read_cluster_uid
+from .._kube.ownership import is_being_deleted
 from .._kube.parallel import query_with_retry
 from .._module import Module
 from .clusters import list_clusters
@@ -47,7 +48,7 @@ def find_former_pods(
         for namespace, name in (each.split("/") for each in names_by_context[context]):
             path = f"/api/v1/namespaces/{namespace}/pods"
             pods += client.list(path, metadata_only=True, labels=_LABELS.format(name))
-        return [pod["metadata"] for pod in pods if not pod["metadata"].get("deletionTimestamp")]
+        return [pod["metadata"] for pod in pods if not is_being_deleted(pod)]
 
     answers = query_with_retry([context for context in names_by_context if context in clients], query, _SECONDS)
     return {context: pods for context, pods in answers.items() if pods}

@@ -1,17 +1,22 @@
 # Private to this collection.
-"""Move the leader of a database, in the same way for all engines."""
+"""Move the leader of a database in the same way for both engines, and record if a person moves it from its home."""
 
 from __future__ import annotations
 
 from abc import ABC, abstractmethod
 from collections.abc import Collection, Mapping
 from dataclasses import dataclass
+from typing import Any
 
 from .._kube.client import Client
 from .._kube.errors import ApiError
+from .._kube.objects import object_path
+from .._module import Module
+from .._spec.shared import DatabaseName
+from .cluster_copies import save_copies
 from .credentials import Credentials
 from .rules.database import Database
-from .rules.leader import Candidate, LeaderChoice, choose_leader
+from .rules.leader import MOVED_AWAY, Candidate, LeaderChoice, choose_leader, is_moved_away
 
 
 @dataclass
@@ -63,3 +68,20 @@ class LeaderMove(ABC):
 
         The new leader is the target, or another member that is as good.
         """
+
+
+def note_leader(module: Module, cluster: dict[str, Any], home: str, leader: str) -> bool:
+    """Set or remove the annotation of a Cluster that says that its leader is away from its home on purpose.
+
+    ``leader`` is the context in which the leader is to stay. Returns whether the annotation had to change. Except in
+    check mode, this patches the Cluster, updates the metadata of ``cluster`` in place, and saves the copies of the
+    Cluster in the data planes. Raises ApiError.
+    """
+    is_away = bool(home) and leader != home
+    if is_away == is_moved_away(cluster, home):
+        return False
+    if not module.check_mode:
+        patch = {"metadata": {"annotations": {MOVED_AWAY: home if is_away else None}}}
+        cluster["metadata"] = module.client().patch(object_path(cluster), patch)["metadata"]
+        save_copies(module, DatabaseName(namespace=cluster["metadata"]["namespace"], name=cluster["metadata"]["name"]))
+    return True

@@ -8,8 +8,8 @@ from typing import Any
 
 from .._kube.client import Client
 from .._kube.credentials import find_missing_permissions
-from .._kube.lines import Line
 from .._kube.rbac import Permission, expand_rules
+from .._kube.release_series import ReleaseSeries
 from .permissions import get_openshift_rules, get_operator_rules
 from .rules.operator import CONTEXTS_FLAG, DISABLED_FLAG, get_arguments, get_flag, has_contexts_flag
 from .rules.pod_settings import PodSettings, copy_pod_settings
@@ -47,7 +47,7 @@ def read_disabled_contexts(client: Client, namespace: str, release: str) -> list
     return get_all_disabled_contexts(list_operator_deployments(client, namespace, release))
 
 
-def find_missing_operator_permissions(operator: Client, line: Line) -> list[Permission]:
+def find_missing_operator_permissions(operator: Client, series: ReleaseSeries) -> list[Permission]:
     """Return the permissions that the operator needs in a data plane and does not have.
 
     ``operator`` is a client for that data plane with the operator's own credential. Raises ApiError.
@@ -57,7 +57,7 @@ def find_missing_operator_permissions(operator: Client, line: Line) -> list[Perm
         is_openshift = operator.get("/apis/config.openshift.io") is not None
         # Only OpenShift needs these rules, so a ClusterRole that the user manages may lack them elsewhere.
         optional = [] if is_openshift else get_openshift_rules()
-        return expand_rules(rule for rule in get_operator_rules(line) if rule not in optional)
+        return expand_rules(rule for rule in get_operator_rules(series) if rule not in optional)
 
     return find_missing_permissions(operator, get_permissions)
 

@@ -4,6 +4,7 @@
 from __future__ import annotations
 
 import base64
+import datetime
 import hashlib
 import json
 import time
@@ -21,7 +22,13 @@ from .._kube.cluster_info import (
     require_cluster_uid,
 )
 from .._kube.compare import contains
-from .._kube.credentials import create_token, find_renewal_reason, parse_token_claims, service_account_path
+from .._kube.credentials import (
+    create_token,
+    find_renewal_reason,
+    get_token_lifetime,
+    parse_token_claims,
+    service_account_path,
+)
 from .._kube.errors import ApiError, CredentialError, ModuleError
 from .._kube.objects import Change, collection_path, decode_secret, object_path
 from .._kube.parallel import query_all
@@ -32,6 +39,7 @@ from .context_record import read_record
 from .marks import get_unavailable_contexts, read_marks
 from .operator import get_operator_contexts, list_operator_deployments
 from .rules.operator import TOKEN_KEY, render_kubeconfig, token_key
+from .rules.tokens import RENEWAL
 
 _DEADLINE = 30.0
 _Result = TypeVar("_Result")
@@ -265,3 +273,25 @@ def _make_token_result(context: str, answer: Mapping[str, Any]) -> dict[str, Any
         "granted_seconds": int(claims.get("exp", 0) - claims.get("iat", 0)),
         "server": answer["server"],
     }
+
+
+def get_token_lifetimes(secret: Mapping[str, str]) -> dict[str, dict[str, float]]:
+    """Map each context to the seconds that are ``left`` of the operator's token, and to its whole ``lifetime``.
+
+    ``secret`` is the decoded data of the operator's Secret. Tokens that do not expire are left out.
+    """
+    tokens = {key.removeprefix(TOKEN_KEY): value for key, value in secret.items() if key.startswith(TOKEN_KEY)}
+    return {context: lifetime for context, token in tokens.items() if (lifetime := get_token_lifetime(token))}
+
+
+def read_seconds_since_renewal(client: Client, namespace: str) -> float | None:
+    """Return the seconds since the CronJob that renews the operator's tokens last succeeded.
+
+    If it has never succeeded, they count from its creation. Returns None if the CronJob does not exist. Raises
+    ApiError.
+    """
+    cron_job: dict[str, Any] | None = client.get(f"/apis/batch/v1/namespaces/{namespace}/cronjobs/{RENEWAL}")
+    if cron_job is None:
+        return None
+    last = cron_job.get("status", {}).get("lastSuccessfulTime") or cron_job["metadata"]["creationTimestamp"]
+    return (datetime.datetime.now(datetime.UTC) - datetime.datetime.fromisoformat(last)).total_seconds()

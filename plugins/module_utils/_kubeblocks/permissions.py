@@ -10,7 +10,6 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
 from typing import Any
 
-from .._kube.lines import CURRENT, OPERATIONS, Line
 from .._kube.objects import KINDS
 from .._kube.rbac import (
     RBAC_GROUP,
@@ -21,6 +20,7 @@ from .._kube.rbac import (
     get_chart_permissions,
     make_permissions,
 )
+from .._kube.release_series import CURRENT, OPERATIONS, ReleaseSeries
 from .rules import keepers
 
 POD_ROLE = "kubeblocks-cluster-pod-role"
@@ -60,7 +60,7 @@ EXCESSIVE_PERMISSIONS = (
 )
 
 
-def get_operator_rules(line: Line = CURRENT) -> list[Rule]:
+def get_operator_rules(series: ReleaseSeries = CURRENT) -> list[Rule]:
     """Return the rules of the operator's ClusterRole in a data plane, for one release series of KubeBlocks.
 
     The operator lists and watches in all namespaces.
@@ -79,7 +79,7 @@ def get_operator_rules(line: Line = CURRENT) -> list[Rule]:
         _make_rule(_STORAGE_GROUP, ("csidrivers",), ("get", "list", "watch")),
         _make_rule("snapshot.storage.k8s.io", ("volumesnapshotclasses",), ("list",)),
         *get_openshift_rules(),
-        *line.operator_rules,
+        *series.operator_rules,
     ]
 
 
@@ -118,7 +118,7 @@ def get_data_plane_permissions(
     *,
     manage_access: bool,
     may_be_control_plane: bool = False,
-    line: Line = CURRENT,
+    series: ReleaseSeries = CURRENT,
 ) -> list[Permission]:
     """Return the permissions that the user of the playbooks needs in each data plane.
 
@@ -134,7 +134,7 @@ def get_data_plane_permissions(
         *make_permissions(_STORAGE_GROUP, "csidrivers", ("list",)),
         *make_permissions("apiextensions.k8s.io", "customresourcedefinitions", ("list",)),
         *make_permissions(RBAC_GROUP, "clusterroles", ("get", "create", "patch")),
-        *expand_rules([*get_pod_rules(), *line.user_rules]),
+        *expand_rules([*get_pod_rules(), *series.user_rules]),
     ]
     for namespace in sorted(set(namespaces)):
         needed += make_permissions("", "pods", ("list", "get", "patch"), namespace=namespace)
@@ -159,7 +159,7 @@ def get_data_plane_permissions(
         needed += make_permissions(RBAC_GROUP, "clusterrolebindings", ("get", "create", "patch"))
         needed += make_permissions(RBAC_GROUP, "roles", ("patch",), namespace=operator_namespace)
         needed += make_permissions(RBAC_GROUP, "rolebindings", ("patch",), namespace=operator_namespace)
-        needed += expand_rules(get_operator_rules(line))
+        needed += expand_rules(get_operator_rules(series))
     return deduplicate(needed)
 
 
@@ -173,7 +173,7 @@ def _get_keeper_permissions(namespace: str) -> list[Permission]:
 
 
 def get_control_plane_permissions(
-    namespace: str, cluster_namespaces: Iterable[str], line: Line = CURRENT
+    namespace: str, cluster_namespaces: Iterable[str], series: ReleaseSeries = CURRENT
 ) -> list[Permission]:
     """Return the permissions that the user of the playbooks needs in the control plane, except for the Helm chart.
 
@@ -199,7 +199,7 @@ def get_control_plane_permissions(
         *make_permissions("apps", "deployments", ("list",)),
         *make_permissions("apps", "deployments", ("get", "create", "patch"), namespace=namespace),
         *make_permissions("coordination.k8s.io", "leases", ("get", "create", "update"), namespace=namespace),
-        *get_failover_permissions(namespace, line),
+        *get_failover_permissions(namespace, series),
     ]
     for other in sorted(set(cluster_namespaces)):
         needed += make_permissions("apps.kubeblocks.io", "clusters", ("get", "create", "patch"), namespace=other)
@@ -252,7 +252,7 @@ def get_budget_permissions(namespaces: Iterable[str]) -> list[Permission]:
     ]
 
 
-def get_failover_permissions(namespace: str, line: Line = CURRENT) -> list[Permission]:
+def get_failover_permissions(namespace: str, series: ReleaseSeries = CURRENT) -> list[Permission]:
     """Return the further permissions that the user needs in the control plane to mark a context.
 
     ``namespace`` is that of the operator. These permissions are checked early, and not only during a failover.
@@ -262,7 +262,7 @@ def get_failover_permissions(namespace: str, line: Line = CURRENT) -> list[Permi
         *make_permissions("coordination.k8s.io", "leases", ("list",), namespace=namespace),
         *make_permissions("apps.kubeblocks.io", "clusters", ("list",)),
         *make_permissions("apps.kubeblocks.io", "components", ("list",)),
-        *make_permissions(line.get_api(OPERATIONS).partition("/")[0], "opsrequests", ("list",)),
+        *make_permissions(series.get_api(OPERATIONS).partition("/")[0], "opsrequests", ("list",)),
         *make_permissions("workloads.kubeblocks.io", "instancesets", ("list", "patch")),
     ]
     for resource in ("validatingadmissionpolicies", "validatingadmissionpolicybindings"):

@@ -8,6 +8,7 @@ from typing import Any
 
 from .._findings.finding import Finding, select_blocking
 from .._kube.errors import ModuleError
+from .._kube.ownership import is_being_deleted
 from .._module import Module
 from .._spec.shared import DeclaredSpec
 from .clusters import cluster_path
@@ -29,7 +30,7 @@ def check_protection(cluster: Mapping[str, Any], policy: str) -> list[Finding]:
     if not is_protected(cluster) or policy == _PROTECTED:
         return []
     key = "{namespace}/{name}".format(**cluster["metadata"])
-    is_deleted = cluster["metadata"].get("deletionTimestamp")
+    is_deleted = is_being_deleted(cluster)
     return [
         Finding(
             f"cluster.unprotected={key}",

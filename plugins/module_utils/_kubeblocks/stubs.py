@@ -16,10 +16,10 @@ from .._findings.finding import Finding, Severity, advise
 from .._kube.client import Client
 from .._kube.cluster_info import read_cluster_uid
 from .._kube.errors import ModuleError
-from .._kube.lines import APPS, OLDER
 from .._kube.objects import Change, collection_path, object_path, plan_changes, summarize_steps
 from .._kube.ownership import OWN_LABELS, is_own_object, make_selector, require_own_objects
 from .._kube.rbac import RBAC_GROUP
+from .._kube.release_series import APPS, OLDER
 from .._kube.wait import wait_until
 from .._module import Module
 from .._report import shorten_list
@@ -73,7 +73,7 @@ def create_stubs(module: Module, database: Database) -> dict[str, Any]:
     would make Kubernetes delete objects of a real Cluster. Also raises ModuleError if an API server does not serve the
     CRD in time.
     """
-    if not database.line.needs_stubs:
+    if not database.series.needs_stubs:
         return {"changed": False}
     control = module.client()
     own, clusters = read_cluster_uid(control), list_clusters(control)
@@ -133,7 +133,7 @@ def delete_stubs(client: Client, is_deleted: Callable[[str], bool], *, dry_run: 
     description of each deleted object. With ``dry_run``, nothing is deleted, and the Pods are assumed to be gone.
     Raises ApiError, and ModuleError if the CRD does not disappear in time.
     """
-    if client.line is not OLDER or not has_own_crd(client):
+    if client.series is not OLDER or not has_own_crd(client):
         return []
     stubs = list_clusters(client)
     unused = [key for key, body in stubs.items() if is_deleted(key) and is_own_object(body)]
@@ -164,7 +164,7 @@ def _await(client: Client, verb: str, is_done: Callable[[], object]) -> None:
 
 def find_missing_stub(client: Client, database: Database) -> list[Finding]:
     """Return a finding for status if a database needs a stub and this data plane has none. Raises ApiError."""
-    if not database.line.needs_stubs or client.get(object_path(make_stub(database.namespace, database.name))):
+    if not database.series.needs_stubs or client.get(object_path(make_stub(database.namespace, database.name))):
         return []
     message = f"{client.context} has no stub of its Cluster, so the agent can crash beside a leader there"
     return [advise("status.stub", database.key, message, commands.SITE, Severity.ACT)]

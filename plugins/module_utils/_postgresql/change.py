@@ -19,12 +19,12 @@ from .._kube.wait import wait_until
 from .._kubeblocks.client_services import apply_client_services, make_exposure
 from .._kubeblocks.cluster_copies import save_copies
 from .._kubeblocks.clusters import cluster_path
+from .._kubeblocks.coordinator import OpenCoordinator
 from .._kubeblocks.marks import connect_unmarked
 from .._kubeblocks.missing_objects import create_missing_objects
 from .._kubeblocks.protection import check_protection, finish_deletion
 from .._kubeblocks.rules.cluster_object import parse_database
 from .._kubeblocks.rules.database import Database
-from .._kubeblocks.store import OpenStore
 from .._kubeblocks.tls import read_files
 from .._module import Module, join_results
 from .._spec.etcd import ServicesSpec
@@ -48,7 +48,7 @@ from .rules.backups import (
     record_store,
     record_store_change,
 )
-from .rules.changes import Member, Members
+from .rules.changes import Members, ObservedMember
 from .rules.checks import (
     check_change,
     check_etcd_version,
@@ -181,7 +181,7 @@ class Change:
         findings = self._try_in_member(older, replace(setup, resources={}, parameters=parameters))[1]
         return explain_older_image(findings, older[0].image)
 
-    def _try_in_member(self, usable: Sequence[Member], setup: Setup) -> tuple[Setup, list[Finding]]:
+    def _try_in_member(self, usable: Sequence[ObservedMember], setup: Setup) -> tuple[Setup, list[Finding]]:
         """Run the trial of a setup in the container of one of these members, preferably a replica."""
         pod = min(usable, key=lambda each: each.is_primary).pod
         return try_in_container(self._get_client(pod), (self.database.namespace, pod, POSTGRESQL), setup)
@@ -212,13 +212,16 @@ def lock_cluster(module: Module, cluster: dict[str, Any], lock: Callable[[], obj
 
 
 def change(
-    module: Module[PostgresqlSpec], cluster: dict[str, Any], lock: Callable[[], object], stores: OpenStore
+    module: Module[PostgresqlSpec],
+    cluster: dict[str, Any],
+    lock: Callable[[], object],
+    open_coordinator: OpenCoordinator,
 ) -> dict[str, Any]:
     """Update an existing PostgreSQL to what the module's options ask for, and return the result of the module.
 
     The certificates and links come first. Then the change is checked, and members in replaced clusters are locked out.
-    The volumes, the objects, the members, the proxies and the users follow. ``lock`` takes the Lease, and ``stores``
-    opens the coordinator. Raises ModuleError if the change is refused, or does not work in time.
+    The volumes, the objects, the members, the proxies and the users follow. ``lock`` takes the Lease, and
+    ``open_coordinator`` opens the coordinator. Raises ModuleError if the change is refused, or does not work in time.
     """
     finish_deletion(module, cluster)
     # Each write first calls this. A run with an older inventory must not undo what another has done since it began.
@@ -233,21 +236,21 @@ def change(
         raise ModuleError(f"{work.database.key}: cannot compare it with the inventory: {reason}. Run status.")
     setup, growth = work.plan(members)
     setup, settings = work.plan_store(setup)
-    setup = replace(setup, cluster_uids=fence_replaced_clusters(module, work.clients, cluster, lock, stores))
+    setup = replace(setup, cluster_uids=fence_replaced_clusters(module, work.clients, cluster, lock, open_coordinator))
     rendering = render(work.database, setup, module.spec.termination_policy)
     if not (contains(cluster, rendering.cluster) or module.check_mode):
         lock()
     stored = _describe(module, work.database, describe_store_changes(get_setup(cluster), setup))
     grown = work.grow(growth, setup.storage)
-    written = write_objects(module, cluster, rendering, renewal.files, settings, stores, lock=lock)
+    written = write_objects(module, cluster, rendering, renewal.files, settings, open_coordinator, lock=lock)
     roll = SetupRoll(module, work.clients, rendering.cluster, lock)
     roll.known = None if grown["changed"] or written["changed"] else members
     if setup.settings != get_setup(cluster).settings:
         roll.retried = {each.uid for each in members.by_pod.values() if each.is_down}
-    return join_results(connected, renewed, stored, grown, written, complete_and_serve(roll, stores))
+    return join_results(connected, renewed, stored, grown, written, complete_and_serve(roll, open_coordinator))
 
 
-def complete_and_serve(roll: SetupRoll, stores: OpenStore) -> dict[str, Any]:
+def complete_and_serve(roll: SetupRoll, open_coordinator: OpenCoordinator) -> dict[str, Any]:
     """Update the members of an existing PostgreSQL, and then its passwords, users and SQL databases.
 
     Returns the joined results of ``complete`` and ``serve``, and raises their ModuleError. If only replicas that may
@@ -263,11 +266,11 @@ def complete_and_serve(roll: SetupRoll, stores: OpenStore) -> dict[str, Any]:
             raise
         lines = [str(problem), _LONG_TRANSACTION]
         try:
-            serve(roll, stores)
+            serve(roll, open_coordinator)
         except ModuleError as later:
             lines.append(str(later))
         raise ModuleError("\n".join(lines), changed=True) from problem
-    return join_results(completed, serve(roll, stores))
+    return join_results(completed, serve(roll, open_coordinator))
 
 
 def complete(roll: SetupRoll, *, is_new: bool) -> dict[str, Any]:
@@ -316,7 +319,7 @@ def complete(roll: SetupRoll, *, is_new: bool) -> dict[str, Any]:
     return join_results(copies, *later, settings, rolled, *opened, {"changed": was_helped, "restarted": roll.replaced})
 
 
-def serve(roll: SetupRoll, stores: OpenStore) -> dict[str, Any]:
+def serve(roll: SetupRoll, open_coordinator: OpenCoordinator) -> dict[str, Any]:
     """Change the passwords of our own accounts, and give the server the users and SQL databases of the inventory.
 
     Call this after ``complete``. Returns a module result. In check mode, it only warns while members are out of date.
@@ -328,7 +331,7 @@ def serve(roll: SetupRoll, stores: OpenStore) -> dict[str, Any]:
         )
         return {"changed": False}
     # Our own accounts come first. After a leak, no team must be able to keep one of their passwords alive.
-    has_new_passwords = change_passwords(roll, stores)
+    has_new_passwords = change_passwords(roll, open_coordinator)
     return join_results({"changed": has_new_passwords}, Users(roll).update())
 
 

@@ -28,6 +28,7 @@ from .._kube.objects import (
 )
 from .._kube.ownership import is_own_object, require_own_objects
 from .._kubeblocks.cluster_copies import require_unused_name
+from .._kubeblocks.coordinator import OpenCoordinator
 from .._kubeblocks.credentials import Credentials, read_credentials
 from .._kubeblocks.definitions import wait_for_definition
 from .._kubeblocks.marks import connect_unmarked, read_unavailable_contexts
@@ -40,7 +41,6 @@ from .._kubeblocks.rules.placement import check_placement_names
 from .._kubeblocks.rules.pod_settings import check_pod_metadata
 from .._kubeblocks.rules.quorum import QuorumState
 from .._kubeblocks.rules.tls import TRUSTED, Files
-from .._kubeblocks.store import OpenStore
 from .._kubeblocks.tls import Renewal, plan_writes, read_files
 from .._module import Module, join_results
 from .._spec.postgresql import PostgresqlSpec
@@ -87,10 +87,12 @@ def make_setup(spec: PostgresqlSpec, etcd: Mapping[str, Any] | None, placement: 
     setup = _add_needs(Setup(scope, etcd_hosts=[], mesh={}, **_select_options(spec)), spec)
     if etcd is None:
         return setup
-    store, annotations = parse_database(etcd, "etcd"), get_member_service(etcd, "etcd").get("annotations") or {}
-    pods = dict.fromkeys([*(pod for context in placement for pod in store.members_in(context)[:1]), *store.pods])
-    contexts = {pod: store.get_context(pod) for pod in pods} if store.has_unique_services else {}
-    hosts = [f"{pod}{SUFFIX if contexts else ''}.{store.namespace}.svc:{ETCD_PORT}" for pod in pods]
+    coordinator = parse_database(etcd, "etcd")
+    annotations = get_member_service(etcd, "etcd").get("annotations") or {}
+    first_pods = [pod for context in placement for pod in coordinator.members_in(context)[:1]]
+    pods = dict.fromkeys([*first_pods, *coordinator.pods])
+    contexts = {pod: coordinator.get_context(pod) for pod in pods} if coordinator.has_unique_services else {}
+    hosts = [f"{pod}{SUFFIX if contexts else ''}.{coordinator.namespace}.svc:{ETCD_PORT}" for pod in pods]
     mesh = {name: value for name, value in annotations.items() if name != UNIQUE_KEY}
     return replace(setup, etcd_hosts=hosts, mesh=mesh, etcd_contexts=contexts)
 
@@ -205,14 +207,16 @@ def plan_store(module: Module[PostgresqlSpec], database: Database, setup: Setup,
     return setup, settings
 
 
-def create(module: Module[DatabaseSpec], rendering: Rendering, settings: str, open_store: OpenStore) -> dict[str, Any]:
+def create(
+    module: Module[DatabaseSpec], rendering: Rendering, settings: str, open_coordinator: OpenCoordinator
+) -> dict[str, Any]:
     """Write the links, certificates and other objects of a new PostgreSQL, and return a module result.
 
     The remains of an earlier database of this name are deleted first. ``settings`` are those of the store, and
-    ``open_store`` opens the coordinator. This does not wait for the members. Raises ApiError and ModuleError.
+    ``open_coordinator`` opens the coordinator. This does not wait for the members. Raises ApiError and ModuleError.
     """
     key = module.spec.key
-    delete_remains(module, module.client(), open_store, lambda other: other == key)
+    delete_remains(module, module.client(), open_coordinator, lambda other: other == key)
     clients = connect_unmarked(module)
     database, control = parse_database(rendering.cluster, POSTGRESQL), module.client()
     record = extend_record(control, module.spec.operator_namespace, database, get_setup(rendering.cluster))
@@ -221,7 +225,9 @@ def create(module: Module[DatabaseSpec], rendering: Rendering, settings: str, op
     connected = connect_members(module, clients, rendering.cluster)
     renewal = make_renewal(module, clients, rendering.cluster, bool)
     signed = renewal.create()
-    return join_results(connected, signed, write_objects(module, None, rendering, renewal.files, settings, open_store))
+    return join_results(
+        connected, signed, write_objects(module, None, rendering, renewal.files, settings, open_coordinator)
+    )
 
 
 def make_renewal(
@@ -296,7 +302,7 @@ def write_objects(
     rendering: Rendering,
     files: Files | None,
     settings: str,
-    open_store: OpenStore,
+    open_coordinator: OpenCoordinator,
     *,
     lock: Callable[[], object] = bool,
 ) -> dict[str, Any]:
@@ -311,8 +317,8 @@ def write_objects(
     """
     spec, control, clients = module.spec, module.client(), connect_unmarked(module)
     database, setup = parse_database(rendering.cluster, POSTGRESQL), get_setup(rendering.cluster)
-    store, namespace = open_store(setup.etcd), spec.operator_namespace
-    if store is None:
+    coordinator, namespace = open_coordinator(setup.etcd), spec.operator_namespace
+    if coordinator is None:
         raise ModuleError(
             f"{database.key}: its etcd {setup.etcd} does not exist. Add it to the inventory, and run site."
         )
@@ -329,12 +335,12 @@ def write_objects(
         steps += plan_objects(client, of_members) if database.members_in(context) else []
         proxy = make_proxy(database, setup, context, trusted)
         steps += [step for step in plan_objects(client, proxy) if not step[1].observed]
-    last, has_user = plan_changes([observed], [rendering.cluster]), store.has_user(user)
+    last, has_user = plan_changes([observed], [rendering.cluster]), coordinator.has_user(user)
     if (steps or last or not has_user) and not module.check_mode:
         lock()
         write_steps(steps)
         if not has_user:
-            store.add_user(read_credentials(spec.credentials_secret), user, setup.prefix)
+            coordinator.add_user(read_credentials(spec.credentials_secret), user, setup.prefix)
         if last:
             wait_for_definition(module, control, database.definition, spec.wait_timeout)
             if observed:

@@ -11,8 +11,8 @@ from typing import Any
 
 from .._kube.client import Client
 from .._kube.errors import ModuleError
+from .._kubeblocks.coordinator import OpenCoordinator
 from .._kubeblocks.rules.cluster_object import parse_database
-from .._kubeblocks.store import OpenStore
 from .._module import Module
 from .members import read_cluster_uids
 from .passwords import make_password
@@ -30,7 +30,7 @@ def fence_replaced_clusters(
     clients: Mapping[str, Client],
     cluster: Mapping[str, Any],
     lock: Callable[[], object],
-    open_store: OpenStore,
+    open_coordinator: OpenCoordinator,
 ) -> dict[str, str]:
     """Lock out the members in clusters that were replaced, and return the next ``cluster_uids`` of the setup.
 
@@ -58,16 +58,18 @@ def fence_replaced_clusters(
     verb = "would lock" if module.check_mode else "lock"
     module.display(f"{database.key}: {verb} out the old {', '.join(pods)}, whose cluster was replaced")
     if not module.check_mode:
-        lock_out(roll, pods, open_store, is_confirmed=not is_alone(report))
+        lock_out(roll, pods, open_coordinator, is_confirmed=not is_alone(report))
     return {**known, **present}
 
 
-def lock_out(roll: MemberRoll, pods: Sequence[str], open_store: OpenStore, *, is_confirmed: bool) -> None:
+def lock_out(roll: MemberRoll, pods: Sequence[str], open_coordinator: OpenCoordinator, *, is_confirmed: bool) -> None:
     """Give the members that this roll knows new passwords, and end their replication to the old members ``pods``.
 
     ``is_confirmed`` says whether a replica must have the new passwords. Raises ApiError and ModuleError.
     """
-    rotate_passwords(roll, {account: make_password() for account in OF_MEMBERS}, open_store, is_confirmed=is_confirmed)
+    rotate_passwords(
+        roll, {account: make_password() for account in OF_MEMBERS}, open_coordinator, is_confirmed=is_confirmed
+    )
     roll.read()
     primary = roll.await_primary("lock out the old member")
     # A replica would keep such a connection when it is promoted. A server that does not work has none.

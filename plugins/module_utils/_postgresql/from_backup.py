@@ -14,10 +14,10 @@ from .._contexts import Contexts
 from .._kube.errors import ApiError, ModuleError
 from .._kube.objects import object_path
 from .._kubeblocks.cluster_copies import save_copies
+from .._kubeblocks.coordinator import OpenCoordinator
 from .._kubeblocks.marks import connect_unmarked
 from .._kubeblocks.rules.cluster_object import parse_database
 from .._kubeblocks.rules.database import Database
-from .._kubeblocks.store import OpenStore
 from .._module import Module, join_results
 from .._spec.postgresql import PostgresqlSpec
 from .backups import open_pod, read_store_settings
@@ -82,7 +82,10 @@ def _suggest(key: str, unfinished: Mapping[str, Any]) -> str:
 
 
 def continue_restore(
-    module: Module[PostgresqlSpec], cluster: dict[str, Any], lock: Callable[[], object], stores: OpenStore
+    module: Module[PostgresqlSpec],
+    cluster: dict[str, Any],
+    lock: Callable[[], object],
+    open_coordinator: OpenCoordinator,
 ) -> dict[str, Any]:
     """Continue the unfinished restore of an existing Cluster, and return the result of the module.
 
@@ -98,15 +101,18 @@ def continue_restore(
         rendering = render(database, setup, cluster["spec"]["terminationPolicy"])
         if not module.check_mode:
             lock_cluster(module, cluster, lock)
-        write_objects(module, cluster, rendering, None, settings, stores)
+        write_objects(module, cluster, rendering, None, settings, open_coordinator)
         cluster = rendering.cluster
     elif setup.restore["request"] != get_request(module):
         raise ModuleError(f"{database.key}: another restore of it has begun. {_suggest(database.key, setup.restore)}")
-    return {"changed": True} if module.check_mode else finish_restore(module, cluster, lock, stores)
+    return {"changed": True} if module.check_mode else finish_restore(module, cluster, lock, open_coordinator)
 
 
 def finish_restore(
-    module: Module[PostgresqlSpec], cluster: dict[str, Any], lock: Callable[[], object], stores: OpenStore
+    module: Module[PostgresqlSpec],
+    cluster: dict[str, Any],
+    lock: Callable[[], object],
+    open_coordinator: OpenCoordinator,
 ) -> dict[str, Any]:
     """Wait until a restored PostgreSQL has its data and all members work, and remove ``restore`` from its setup.
 
@@ -119,6 +125,6 @@ def finish_restore(
     patient = module.with_spec(replace(module.spec, wait_timeout=get_restore_source(module).timeout))
     completed = complete(SetupRoll(patient, clients, cluster, lock), is_new=True)
     finished = render(database, replace(setup, restore={}), cluster["spec"]["terminationPolicy"])
-    written = write_objects(module, module.client().get(object_path(cluster)), finished, None, "", stores)
+    written = write_objects(module, module.client().get(object_path(cluster)), finished, None, "", open_coordinator)
     module.display(summary)
     return join_results(completed, written, save_copies(module, module.spec), {"changed": True, "summary": summary})

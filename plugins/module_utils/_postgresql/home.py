@@ -11,16 +11,16 @@ from .._kube.client import Client
 from .._kube.errors import ApiError, ModuleError
 from .._kube.objects import object_path
 from .._kubeblocks.clusters import cluster_path
-from .._kubeblocks.home import note_leader
+from .._kubeblocks.leader import note_leader
 from .._kubeblocks.marks import connect_unmarked
 from .._kubeblocks.rules.cluster_object import parse_database
-from .._kubeblocks.rules.home import is_moved_away
+from .._kubeblocks.rules.leader import is_moved_away
 from .._module import Module
 from .._run_lock import make_lock
 from .leader import Switchover
 from .members import read_members
 from .remains import read_setups
-from .rules.changes import Member, Members, find_home_obstacle
+from .rules.changes import Members, ObservedMember, find_home_obstacle
 from .rules.settings import POSTGRESQL
 from .rules.setup import get_setup
 
@@ -53,7 +53,7 @@ def move_home(
     return True
 
 
-def _is_cordoned(client: Client, member: Member) -> bool:
+def _is_cordoned(client: Client, member: ObservedMember) -> bool:
     """Return whether the node of a member's Pod is unschedulable."""
     name = member.body["spec"].get("nodeName") if member.body else ""
     nodes = client.list("/api/v1/nodes", fields=f"metadata.name={name}") if name else []

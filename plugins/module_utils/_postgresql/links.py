@@ -13,12 +13,14 @@ from .._kube.exposure import INTERNAL, check_database_ports, is_on_internet
 from .._kubeblocks.clusters import cluster_path
 from .._kubeblocks.links import update_links
 from .._kubeblocks.rules.cluster_object import parse_database
+from .._kubeblocks.rules.database import Database
 from .._kubeblocks.rules.links import Link, Objects
+from .._kubeblocks.rules.services import DATABASE_LABEL
 from .._module import Module
 from .remains import read_setups
-from .rules.links import list_links
-from .rules.settings import POSTGRESQL
-from .rules.setup import get_setup
+from .rules.objects import LABEL, PORTS
+from .rules.settings import ETCD_PORT, POSTGRESQL
+from .rules.setup import Setup, get_setup
 
 
 def connect_members(module: Module, clients: Mapping[str, Client], cluster: Mapping[str, Any]) -> dict[str, Any]:
@@ -50,3 +52,21 @@ def read_links(control: Client, operator_namespace: str) -> dict[str, list[Link]
     setups = {key: each for key, each in read_setups(control, operator_namespace).items() if each.has_balancers}
     clusters = {key: control.get(cluster_path(*key.split("/"))) for key in setups}
     return {key: list_links(parse_database(body, POSTGRESQL), setups[key]) for key, body in clusters.items() if body}
+
+
+def list_links(database: Database, setup: Setup) -> list[Link]:
+    """Return the links to the members of a PostgreSQL and to the members of its coordinator.
+
+    The list is empty if the clusters are connected by a mesh.
+    """
+    if not setup.has_balancers:
+        return []
+    namespace, _slash, name = setup.etcd.partition("/")
+    etcd, labels = Database(namespace, name, "etcd"), {LABEL: database.name}
+    own = [
+        Link(database, pod, database.get_context(pod), PORTS, labels, annotations=setup.mesh) for pod in database.pods
+    ]
+    return own + [
+        Link(etcd, pod, context, {"client": ETCD_PORT}, {DATABASE_LABEL: etcd.workload}, database.placement)
+        for pod, context in setup.etcd_contexts.items()
+    ]

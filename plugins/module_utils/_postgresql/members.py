@@ -19,7 +19,7 @@ from .._kubeblocks.volumes import get_claim_path
 from .._module import Module
 from .patroni import describe_member
 from .rules.accounts import parse_roles
-from .rules.changes import Member, Members, parse_settings
+from .rules.changes import Members, ObservedMember, parse_settings
 from .rules.members import get_reports, parse_state
 from .rules.settings import POSTGRESQL
 
@@ -36,7 +36,7 @@ def read_members(clients: Mapping[str, Client], database: Database) -> Members:
     found, errors = query_all(pods, lambda pod: _read(clients[database.get_context(pod)], database, pod), _SECONDS)
     unreachable = [f"{database.get_context(pod)}: {get_reason(error)}" for pod, error in errors.items()]
     marked = [context for context in database.placement if context not in clients]
-    return Members({pod: found.get(pod) or Member(pod) for pod in pods}, unreachable, marked)
+    return Members({pod: found.get(pod) or ObservedMember(pod) for pod in pods}, unreachable, marked)
 
 
 def read_cluster_uids(module: Module, database: Database) -> dict[str, str]:
@@ -48,9 +48,9 @@ def read_cluster_uids(module: Module, database: Database) -> dict[str, str]:
     return {context: record[context]["uid"] for context in database.placement if context in record}
 
 
-def _read(client: Client, database: Database, pod: str) -> Member:
+def _read(client: Client, database: Database, pod: str) -> ObservedMember:
     """Read the Pod and the volume claim of one member, and ask the member for its state if its container runs."""
-    member = Member(pod, client.get(get_pod_path(database, pod)), client.get(get_claim_path(database, pod)))
+    member = ObservedMember(pod, client.get(get_pod_path(database, pod)), client.get(get_claim_path(database, pod)))
     if member.body is None:
         return member
     answer = MemberReport()

@@ -19,7 +19,7 @@ from .._kube.probe_pod import ProbeError
 from .._kubeblocks.marks import connect_unmarked
 from .._kubeblocks.rules.cluster_object import parse_database
 from .._kubeblocks.rules.database import Database
-from .._kubeblocks.rules.quorum import Member, calculate_quorum
+from .._kubeblocks.rules.quorum import QuorumMember, calculate_quorum
 from .._module import Module
 from .._spec.postgresql import PlannedEtcd, PostgresqlSpec
 from .backups import check_store, read_store_settings
@@ -46,7 +46,7 @@ def check_new_database(
     placement = spec.placement or etcd.placement[:MEMBERS]
     database = Database(spec.namespace, spec.name, POSTGRESQL, placement, MEMBERS)
     setup = make_setup(spec, None, placement)
-    members = [Member(name=pod, domain=etcd.get_context(pod), voter=True, healthy=True) for pod in etcd.pods]
+    members = [QuorumMember(name=pod, domain=etcd.get_context(pod), voter=True, healthy=True) for pod in etcd.pods]
     state = calculate_quorum(members, (), contexts.failure_domains)
     is_secure = has_tls(etcd_cluster) if etcd_cluster else planned.tls
     findings = check_request(module, setup) + check_home(database.key, setup.primary, placement)

@@ -17,12 +17,12 @@ from .._kube.objects import collection_path, object_path
 from .._kube.ownership import OWN_LABELS, is_own_object, make_selector
 from .._kubeblocks.cluster_copies import delete_copy
 from .._kubeblocks.clusters import cluster_path
+from .._kubeblocks.coordinator import OpenCoordinator
 from .._kubeblocks.credentials import list_logins, read_credentials
 from .._kubeblocks.keepers import delete_keeper
 from .._kubeblocks.members import has_members
 from .._kubeblocks.rules.database import Database
 from .._kubeblocks.rules.tls import TRUSTED, get_ca_name, get_files_name, make_labels
-from .._kubeblocks.store import OpenStore
 from .._kubeblocks.tls import read_files
 from .._module import Module
 from .._run_lock import hold_lock
@@ -83,13 +83,13 @@ def make_record(namespace: str, setups: Mapping[str, Setup]) -> dict[str, Any]:
 
 
 def delete_remains(
-    module: Module, control: Client, open_store: OpenStore, is_meant: Callable[[str], bool]
+    module: Module, control: Client, open_coordinator: OpenCoordinator, is_meant: Callable[[str], bool]
 ) -> list[str]:
     """Delete the remains of each PostgreSQL whose Cluster is gone, and return their names as ``namespace/name``.
 
     Only the databases in the record of setups whose name ``is_meant`` accepts are considered. Nothing is deleted of a
-    database that still has a Pod or a volume. ``open_store`` opens the coordinator. Check mode only returns the names.
-    Raises ApiError and ModuleError.
+    database that still has a Pod or a volume. ``open_coordinator`` opens the coordinator. Check mode only returns the
+    names. Raises ApiError and ModuleError.
     """
     namespace, contexts, deleted = module.spec.operator_namespace, Contexts(module.spec), []
     for key in filter(is_meant, read_setups(control, namespace)):
@@ -102,13 +102,13 @@ def delete_remains(
             if control.get(path) or any(has_members(client, database) for client in clients):
                 continue
             if not module.check_mode:
-                _delete(module, control, clients, database, open_store)
+                _delete(module, control, clients, database, open_coordinator)
         deleted.append(key)
     return deleted
 
 
 def _delete(
-    module: Module, control: Client, clients: Sequence[Client], database: Database, open_store: OpenStore
+    module: Module, control: Client, clients: Sequence[Client], database: Database, open_coordinator: OpenCoordinator
 ) -> None:
     """Delete the user and the keys of one database in its coordinator, and its objects in all clusters.
 
@@ -117,10 +117,10 @@ def _delete(
     namespace = module.spec.operator_namespace
     others = read_setups(control, namespace)
     setup = others.pop(f"{database.namespace}/{database.name}")
-    if store := open_store(setup.etcd):
+    if coordinator := open_coordinator(setup.etcd):
         secret = module.spec.credentials_secret
         of_its_etcd = secret and replace(secret, namespace=DatabaseName.parse(setup.etcd).namespace)
-        store.delete_user(read_credentials(of_its_etcd), setup.scope, setup.prefix)
+        coordinator.delete_user(read_credentials(of_its_etcd), setup.scope, setup.prefix)
     record_path = object_path(logins.make_record(database, {}))
     has_logins = control.get(record_path)
     for client in clients:

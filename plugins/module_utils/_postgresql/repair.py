@@ -25,7 +25,7 @@ from .passwords import read_passwords, set_passwords
 from .patroni import change_volume, may_copy, run_sql
 from .roll import MemberRoll, is_doomed
 from .rules.accounts import list_wrong_roles
-from .rules.changes import Member, Members
+from .rules.changes import Members, ObservedMember
 from .rules.repair import (
     DROP_LOST_SLOTS,
     NEW_COPY,
@@ -154,7 +154,7 @@ class Repair(MemberRoll):
                 if self.announce(f"give {pod} {cure}: {reason}"):
                     self._cures[pod], self._chosen[pod] = (cure, reason), cure
 
-    def find_reason(self, member: Member) -> str:
+    def find_reason(self, member: ObservedMember) -> str:
         """Return the reason for the cure that this member is still to get, or an empty string if there is none."""
         return self._cures.get(member.pod, ("", ""))[1]
 

@@ -12,6 +12,7 @@ from typing import Any
 from .._kube.client import Client
 from .._kube.errors import ApiError, ModuleError
 from .._kube.objects import restrict_to
+from .._kube.ownership import is_being_deleted
 from .._kube.wait import wait_until
 from .._kubeblocks.roll import Roll, get_pod_path
 from .._kubeblocks.rules.cluster_object import parse_database
@@ -23,8 +24,8 @@ from .leader import Switchover
 from .members import read_members
 from .patroni import change_volume, dismiss, release, send
 from .rules.changes import (
-    Member,
     Members,
+    ObservedMember,
     find_reason,
     get_definition,
     make_view,
@@ -59,7 +60,7 @@ class MemberRoll(Roll):
         """Return the object that enlarges and replaces the members' volumes, with the size from the setup."""
         return Volumes(self.module, self.control, self.clients, self.database, self.setup.storage)
 
-    def find_reason(self, member: Member) -> str:
+    def find_reason(self, member: ObservedMember) -> str:
         """Return why a member must be replaced, which is always an empty string unless a subclass overrides this."""
         return ""
 
@@ -75,7 +76,7 @@ class MemberRoll(Roll):
         self.members = read_members(self.clients, self.database)
         return self.members
 
-    def await_primary(self, purpose: str) -> Member:
+    def await_primary(self, purpose: str) -> ObservedMember:
         """Return the primary with its roles and slots, and read it again if it was too busy to name them.
 
         ``purpose`` completes the words "cannot ..." in the ModuleError that is raised after a minute.
@@ -165,7 +166,7 @@ class MemberRoll(Roll):
         client, path = self.get_client(member.pod), get_pod_path(self.database, member.pod)
 
         def find_missing() -> list[str]:
-            now = Member(member.pod, client.get(path))
+            now = ObservedMember(member.pod, client.get(path))
             return [] if now.uid not in ("", member.uid) and now.has_container else [f"{member.pod} gets its new Pod"]
 
         with suppress(ApiError):  # the next view says what is wrong
@@ -195,9 +196,9 @@ class MemberRoll(Roll):
         return pods
 
 
-def is_doomed(member: Member) -> bool:
+def is_doomed(member: ObservedMember) -> bool:
     """Return whether a member's volume claim has been deleted, so that only its Pod still keeps the volume."""
-    return member.claim is not None and bool(member.claim["metadata"].get("deletionTimestamp"))
+    return member.claim is not None and is_being_deleted(member.claim)
 
 
 class SetupRoll(MemberRoll):
@@ -225,7 +226,7 @@ class SetupRoll(MemberRoll):
         self.members, self.known = self.known or super().read(), None
         return self.members
 
-    def find_reason(self, member: Member) -> str:
+    def find_reason(self, member: ObservedMember) -> str:
         """Return why a member needs a new Pod for this setup, or an empty string if it needs none.
 
         Check mode also predicts the restarts for parameters that the member has not got yet.
@@ -256,7 +257,7 @@ class SetupRoll(MemberRoll):
         unread = [pod for pod, member in self.members.by_pod.items() if not self._has_read(member)]
         return replace(view, problems=view.problems or [f"{pod} has not read its parameters" for pod in unread])
 
-    def _has_read(self, member: Member) -> bool:
+    def _has_read(self, member: ObservedMember) -> bool:
         """Return whether a member's server has read the parameters of the setup.
 
         If a patch only takes back what somebody has changed in Patroni, the server had loaded the same parameters

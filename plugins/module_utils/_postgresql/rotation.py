@@ -17,11 +17,11 @@ from .._kube.client import Client
 from .._kube.errors import ModuleError
 from .._kube.objects import Writes, decode_secret, object_path, write_steps
 from .._kubeblocks.clusters import cluster_path
+from .._kubeblocks.coordinator import OpenCoordinator
 from .._kubeblocks.credentials import Credentials, read_credentials
 from .._kubeblocks.rules.cluster_object import parse_database
 from .._kubeblocks.rules.database import Database
 from .._kubeblocks.rules.tls import Copy, Reader
-from .._kubeblocks.store import OpenStore
 from .._kubeblocks.tls import await_files
 from .._module import Module
 from .._spec.failover import FailoverSpec
@@ -57,11 +57,11 @@ def _list_copies(database: Database) -> list[Copy]:
     ]
 
 
-def change_passwords(roll: SetupRoll, open_store: OpenStore) -> bool:
+def change_passwords(roll: SetupRoll, open_coordinator: OpenCoordinator) -> bool:
     """Give our own accounts the new passwords that the module's options set or ask to generate.
 
-    An unfinished earlier change is finished too. Returns whether there was anything to change. ``open_store`` opens the
-    coordinator. Raises ApiError and ModuleError.
+    An unfinished earlier change is finished too. Returns whether there was anything to change. ``open_coordinator``
+    opens the coordinator. Raises ApiError and ModuleError.
     """
     module, database = roll.module, roll.database
     passwords = read_passwords(roll.control, roll.clients, database)
@@ -77,18 +77,20 @@ def change_passwords(roll: SetupRoll, open_store: OpenStore) -> bool:
         f"{database.key}: {'would ' if module.check_mode else ''}change the password of {', '.join(changing)}"
     )
     if not module.check_mode:
-        rotate_passwords(roll, new, open_store, is_confirmed=True)
+        rotate_passwords(roll, new, open_coordinator, is_confirmed=True)
     return True
 
 
-def rotate_passwords(roll: MemberRoll, new: Mapping[str, str], open_store: OpenStore, *, is_confirmed: bool) -> None:
+def rotate_passwords(
+    roll: MemberRoll, new: Mapping[str, str], open_coordinator: OpenCoordinator, *, is_confirmed: bool
+) -> None:
     """Finish an earlier change, and give these accounts their new passwords in the clusters of this roll.
 
     ``is_confirmed`` says whether a replica must have the new passwords before the old ones are dropped. Raises ApiError
     and ModuleError.
     """
     roll.lock()
-    change_servers = partial(_change_servers, roll, open_store, is_confirmed=is_confirmed)
+    change_servers = partial(_change_servers, roll, open_coordinator, is_confirmed=is_confirmed)
     finished = _finish(roll, read_passwords(roll.control, roll.clients, roll.database), change_servers)
     _finish(roll, offer_passwords(finished, new), change_servers)
 
@@ -118,20 +120,22 @@ def _write(control: Client, clients: Mapping[str, Client], database: Database, p
     write_steps(steps)
 
 
-def _change_servers(roll: MemberRoll, open_store: OpenStore, new: Mapping[str, str], *, is_confirmed: bool) -> None:
+def _change_servers(
+    roll: MemberRoll, open_coordinator: OpenCoordinator, new: Mapping[str, str], *, is_confirmed: bool
+) -> None:
     """Set the new passwords in the primary and in the coordinator.
 
     ``new`` is by account, and has an empty string for a password that stays.
     """
     roll.read()
-    primary, store = roll.await_primary("change its passwords"), open_store(roll.setup.etcd)
-    if store is None:
+    primary, coordinator = roll.await_primary("change its passwords"), open_coordinator(roll.setup.etcd)
+    if coordinator is None:
         raise ModuleError(f"{roll.database.key}: cannot change its passwords without its etcd. Run again.")
     if of_roles := {role: new[role] for role in ROLES if new[role]}:
         replace_passwords(roll.get_client(primary.pod), roll.database, primary.pod, of_roles, is_confirmed=is_confirmed)
     if new["etcd"]:
         admin = read_credentials(roll.module.spec.credentials_secret)
-        store.set_password(admin, Credentials(roll.setup.scope, new["etcd"]))
+        coordinator.set_password(admin, Credentials(roll.setup.scope, new["etcd"]))
 
 
 def update_returned(module: Module[FailoverSpec], returned: Sequence[Client]) -> bool:

@@ -28,7 +28,14 @@ from .._module import Module
 from .._spec.shared import DatabaseName
 from .patroni import find_own_transactions, hold, release
 from .roll import MemberRoll, is_doomed
-from .rules.changes import Member, Members, choose_earlier_reports, find_data_obstacle, is_stopped, offer_one_copy
+from .rules.changes import (
+    Members,
+    ObservedMember,
+    choose_earlier_reports,
+    find_data_obstacle,
+    is_stopped,
+    offer_one_copy,
+)
 from .rules.objects import make_temporary_volume
 from .rules.setup import ANNOTATION, Setup
 from .trial import make_probe_settings
@@ -66,7 +73,7 @@ def stopped(roll: MemberRoll, pods: Collection[str]) -> Iterator[None]:
         for pod in pods:
             with suppress(ApiError):  # the member has no Pod any more, or the next run releases it
                 client = roll.get_client(pod)
-                if Member(pod, client.get(get_pod_path(roll.database, pod))).uid:
+                if ObservedMember(pod, client.get(get_pod_path(roll.database, pod))).uid:
                     release(client, namespace, pod)
 
 
@@ -254,7 +261,7 @@ def _free_volume(client: Client, metadata: Mapping[str, Any]) -> None:
 class GrowthRoll(MemberRoll):
     """Enlarge the volumes of a PostgreSQL, and replace those that cannot grow one after the other."""
 
-    def find_reason(self, member: Member) -> str:
+    def find_reason(self, member: ObservedMember) -> str:
         """Return a reason if the member's claim asks for less than the setup says, or else an empty string."""
         return f"it gets {self.setup.storage}" if is_smaller(member.claim, self.setup.storage) else ""
 

@@ -18,9 +18,9 @@ from .._kube.credentials import create_token, find_missing_permissions, is_allow
 from .._kube.errors import CRD_FIX, ApiError, CredentialError, ModuleError
 from .._kube.exposure import LOAD_BALANCER
 from .._kube.kubeconfig import ClientConfig, find_replaced_entries, make_client_config
-from .._kube.lines import find_line
 from .._kube.parallel import query_all
 from .._kube.rbac import ALL_PERMISSIONS, Permission, deduplicate, get_chart_permissions
+from .._kube.release_series import find_series
 from .._kubeblocks.operator import find_missing_operator_permissions
 from .._kubeblocks.permissions import (
     EXCESSIVE_PERMISSIONS,
@@ -130,7 +130,7 @@ def _query_operator_account(client: Client, scope: FactScope, account: str) -> d
     operator = client.with_token(create_token(client, namespace, account, _OPERATOR_TOKEN_SECONDS))
     if is_allowed(operator, ALL_PERMISSIONS):
         return {**result, "excess": ["do everything"]}
-    missing = find_missing_operator_permissions(operator, scope.line)
+    missing = find_missing_operator_permissions(operator, scope.series)
     excess = [str(right) for right in EXCESSIVE_PERMISSIONS if is_allowed(operator, right)]
     renewal = get_renewal_permission(namespace, account)
     return {
@@ -224,7 +224,7 @@ def _make_questions(
     scope = _make_scope(context, spec, rendered["control"])
 
     def on_control_plane() -> list[Permission]:
-        needed = get_control_plane_permissions(namespace, databases, scope.line)
+        needed = get_control_plane_permissions(namespace, databases, scope.series)
         needed += _get_mesh_permissions(context, spec) + get_dependent_permissions(dependents, in_data_plane=False)
         return deduplicate(needed + get_chart_permissions(rendered["control"].objects(), namespace))
 
@@ -234,7 +234,7 @@ def _make_questions(
             namespace,
             manage_access=manages_access,
             may_be_control_plane=may_be_control_plane,
-            line=scope.line,
+            series=scope.series,
         )
         needed += _get_mesh_permissions(context, spec) + get_dependent_permissions(dependents, in_data_plane=True)
         for each in spec.databases:
@@ -277,7 +277,7 @@ def _make_scope(context: ContextSpec, spec: PreflightSpec, charts: RenderedChart
         member_image=spec.round_trip_image or FactScope.member_image,
         pod_settings=make_pod_settings(spec),
         chart_namespaces=[name for name, is_used in installed.items() if is_used],
-        line=find_line(spec.kubeblocks_version),
+        series=find_series(spec.kubeblocks_version),
     )
 
 

@@ -22,18 +22,18 @@ from .._kube.cluster_info import (
 )
 from .._kube.crd_source import read_crd_record
 from .._kube.errors import ApiError
-from .._kube.lines import CURRENT, Line
 from .._kube.objects import decode_secret, parse_yaml
 from .._kube.ownership import is_own_object
+from .._kube.release_series import CURRENT, ReleaseSeries
 from .._kubeblocks.clusters import cluster_path, list_clusters
 from .._kubeblocks.context_record import get_control_plane_uid, read_record
 from .._kubeblocks.marks import read_mark_state
 from .._kubeblocks.operator import get_pod_settings, list_installed_operators, list_operator_deployments
+from .._kubeblocks.operator_secret import get_token_lifetimes, read_seconds_since_renewal
 from .._kubeblocks.permissions import POD_ROLE
 from .._kubeblocks.rules.cluster_object import get_placement
 from .._kubeblocks.rules.database import PLACEMENT_ANNOTATION
 from .._kubeblocks.stubs import CRD, has_own_crd
-from .._kubeblocks.tokens import get_token_lifetimes, read_seconds_since_renewal
 from .._run import get_run_id
 from .._run_lock import (
     find_interrupted_releases,
@@ -76,7 +76,7 @@ class FactScope:
     member_image: str = "etcd"  # the image that the Pods of a database have in a dry run
     pod_settings: Mapping[str, Any] = field(default_factory=dict)  # the user's settings for all Pods
     chart_namespaces: Sequence[str] = ()  # the namespaces of MetalLB and Cilium, if this collection installs them
-    line: Line = CURRENT  # the requested release series of KubeBlocks
+    series: ReleaseSeries = CURRENT  # the requested release series of KubeBlocks
 
 
 def read_data_plane(client: Client, scope: FactScope) -> dict[str, Any]:
@@ -282,7 +282,7 @@ def _read_foreign_crds(client: Client, scope: FactScope) -> dict[str, Any]:
     """
     crds = _read_crds(client, scope)
     if [*crds] == [CRD["metadata"]["name"]] and has_own_crd(client):
-        return {"crds": {}, "line": client.line.name}
+        return {"crds": {}, "line": client.series.name}
     return {"crds": crds}
 
 

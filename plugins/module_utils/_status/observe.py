@@ -15,26 +15,31 @@ from .._backup.record import describe_last_backups
 from .._contexts import Contexts
 from .._engines import ENGINES, ETCD, choose_database, get_engine, guess_databases, list_databases
 from .._etcd.members import read_space
+from .._findings.finding import Finding
 from .._kube.client import Client
 from .._kube.cluster_info import read_version
 from .._kube.errors import ApiError, get_reason, is_access_problem
 from .._kube.networks import is_host
-from .._kube.objects import decode_secret
+from .._kube.objects import collection_path, decode_secret
+from .._kube.ownership import make_selector
 from .._kube.parallel import query_all, run_limited
+from .._kubeblocks.cluster_copies import check_copies
 from .._kubeblocks.clusters import cluster_path, get_cluster_phase
 from .._kubeblocks.engine import Engine
 from .._kubeblocks.keepers import check_keeper
 from .._kubeblocks.links import check_links
 from .._kubeblocks.marks import read_mark_state
 from .._kubeblocks.members import query_member
+from .._kubeblocks.missing_objects import read_owners
 from .._kubeblocks.operator import list_operator_deployments
-from .._kubeblocks.refused import list_refused
+from .._kubeblocks.operator_secret import get_token_lifetimes, read_seconds_since_renewal
 from .._kubeblocks.restores import describe_unfinished
-from .._kubeblocks.rules.home import describe_absence
+from .._kubeblocks.rules.database import Database
+from .._kubeblocks.rules.leader import describe_absence
 from .._kubeblocks.rules.links import Link
 from .._kubeblocks.rules.members import MemberSample, discount_strays, select_members
+from .._kubeblocks.rules.missing_objects import find_foreign_services
 from .._kubeblocks.tls import read_expiry
-from .._kubeblocks.tokens import get_token_lifetimes, read_seconds_since_renewal
 from .._postgresql.links import read_links
 from .._spec.checks import StatusSpec
 from .._spec.shared import DatabaseName, DatabaseSpec, SharedSpec
@@ -46,10 +51,11 @@ _AT_ONCE = 6  # so many databases are queried in parallel
 Item = TypeVar("Item")
 Result = TypeVar("Result")
 Samples = Mapping[Engine, Sequence[MemberSample]]  # those of one database in one data plane, by the engine of the Pods
+_SECONDS = 30.0
 
 
 @dataclass(frozen=True)
-class Observation:
+class StatusObservation:
     """Hold the state of each context and the status of each database, as they were read at one time."""
 
     states: States
@@ -70,7 +76,7 @@ class Connections(Contexts):
         return self._connect(key, timeout)
 
 
-def observe(contexts: Connections, spec: StatusSpec) -> Observation:
+def observe(contexts: Connections, spec: StatusSpec) -> StatusObservation:
     """Query all clusters in parallel for the databases that the options name, and for those that belong to them.
 
     Everything is read a second time if a database cannot write, or if further databases turn up, such as the
@@ -101,7 +107,7 @@ def _map_parallel(function: Callable[[Item], Result], items: Sequence[Item]) -> 
         return list(pool.map(function, items))
 
 
-def _observe_once(contexts: Contexts, spec: StatusSpec, keys: Sequence[str], seconds: float) -> Observation:
+def _observe_once(contexts: Contexts, spec: StatusSpec, keys: Sequence[str], seconds: float) -> StatusObservation:
     """Query all clusters once for the databases ``keys``. A member must answer within ``seconds``."""
 
     def query(context: str) -> tuple[ContextState, Mapping[str, Any]]:
@@ -137,7 +143,7 @@ def _observe_once(contexts: Contexts, spec: StatusSpec, keys: Sequence[str], sec
         statuses.append(
             replace(status, phase=phase, marked=control.get("marked_contexts", []), unreachable=unreachable)
         )
-    return Observation(states, statuses, clusters)
+    return StatusObservation(states, statuses, clusters)
 
 
 def _select(spec: DatabaseSpec, key: str) -> DatabaseName:
@@ -183,7 +189,7 @@ def _read_members(client: Client, names: DatabaseName, seconds: float) -> Sample
 
 
 def _inspect(
-    contexts: Contexts, found: Observation, links: Mapping[str, Sequence[Link]], status: DatabaseStatus
+    contexts: Contexts, found: StatusObservation, links: Mapping[str, Sequence[Link]], status: DatabaseStatus
 ) -> DatabaseStatus:
     """Return the status of a database with the findings about its links, its objects, and all that its engine checks.
 
@@ -249,3 +255,21 @@ def _read_tokens(client: Client, spec: SharedSpec) -> ContextState:
         if problem.status != 403:
             raise
         return {}
+
+
+def list_refused(
+    control: Client, clients: Mapping[str, Client], cluster: Mapping[str, Any], database: Database
+) -> list[Finding]:
+    """Return a warning for each foreign Service with a database's labels, and each invalid or differing Cluster copy.
+
+    ``clients`` are those of the data planes that respond, and a data plane that fails is skipped. ``cluster`` is the
+    Cluster in the control plane. Raises ApiError for the control plane.
+    """
+    owners = read_owners(control, database)
+
+    def query(context: str) -> list[Finding]:
+        path = collection_path("v1", "Service", database.namespace)
+        services = clients[context].list(path, labels=make_selector(database.labels))
+        return find_foreign_services(context, services, owners) + check_copies(clients[context], cluster)
+
+    return [finding for found in query_all(clients, query, _SECONDS)[0].values() for finding in found]

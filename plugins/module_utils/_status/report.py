@@ -22,7 +22,7 @@ from .._kubeblocks.rules.tokens import check_operator_tokens, check_token_renewa
 from .._postgresql.engine import list_archiving
 from .._postgresql.rules.backups import describe_backups
 from .._report import SECRETS, hide_secrets
-from .observe import Observation
+from .observe import StatusObservation
 from .rules import overview
 from .rules.findings import (
     ContextState,
@@ -40,7 +40,7 @@ from .rules.findings import (
 )
 
 
-def describe(contexts: Contexts, observation: Observation, replicas: int) -> dict[str, Any]:
+def describe(contexts: Contexts, observation: StatusObservation, replicas: int) -> dict[str, Any]:
     """Return the keys ``status_report``, ``overview`` and ``table`` of the result of the module ``status_info``.
 
     ``replicas`` is the number of members to expect of a database whose Cluster is unknown.
@@ -103,7 +103,7 @@ def _list_errors(states: States, marked: Sequence[str]) -> list[Finding]:
     ]
 
 
-def _list_problems(observation: Observation, replicas: int, others: Sequence[Finding]) -> list[Finding]:
+def _list_problems(observation: StatusObservation, replicas: int, others: Sequence[Finding]) -> list[Finding]:
     """Return all that differs from a healthy installation: ``others``, and what the actions say in other words.
 
     A mark is no problem by itself, so findings that only inform are left out.

@@ -16,7 +16,7 @@ from .._failover.rules.admission_policy import ALLOW_ANNOTATION, POLICY_NAME
 from .._failover.rules.orphans import KINDS, KUBEBLOCKS_LABEL
 from .._helm.releases import list_releases
 from .._kube.objects import collection_path, object_path
-from .._kube.ownership import is_own_object, make_selector
+from .._kube.ownership import is_being_deleted, is_own_object, make_selector
 from .._kube.probe_pod import PROBE_LABEL
 from .._kube.wait import wait_until
 from .._kubeblocks.cluster_copies import get_copy_name
@@ -146,9 +146,7 @@ def _remove_crds(remover: Remover, releases: Collection[str]) -> None:
         No operator removes the finalizers of those objects any more.
         """
         own = [body for body in list_crds() if is_created_here(body)]
-        return [
-            each for body in own if body["metadata"].get("deletionTimestamp") for each in _list_instances(remover, body)
-        ] + own
+        return [each for body in own if is_being_deleted(body) for each in _list_instances(remover, body)] + own
 
     if earlier := [body for body in list_crds() if not is_created_here(body)]:
         # The charts ask Helm to keep some of their objects.
@@ -289,7 +287,7 @@ def _is_unneeded(remover: Remover, namespace: Body) -> bool:
         return [
             describe_object(body)
             for body in content
-            if body in orphans or body["metadata"].get("deletionTimestamp") or body["kind"] == "Endpoints"
+            if body in orphans or is_being_deleted(body) or body["kind"] == "Endpoints"
         ]
 
     if not is_created_here(namespace):

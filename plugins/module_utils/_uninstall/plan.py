@@ -1,13 +1,18 @@
 # Private to this collection.
-"""Find out what ``uninstall`` may delete, without writing to any cluster."""
+"""Find out what ``uninstall`` may delete without writing to any cluster, and keep a journal of what it has begun.
+
+The journal is a file on this host, because ``uninstall`` deletes the records in the control plane on its way.
+"""
 
 from __future__ import annotations
 
 import json
 from collections.abc import Collection, Mapping, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import asdict, dataclass, field, replace
+from pathlib import Path
 from typing import Any
 
+from .._backup.folder import Folder
 from .._contexts import Contexts
 from .._coordinators import select_dependents
 from .._failover.orphans import list_kubeblocks_objects
@@ -23,11 +28,11 @@ from .._kubeblocks.clusters import list_clusters
 from .._kubeblocks.context_record import get_control_plane_uid, read_record
 from .._kubeblocks.operator import get_operator_contexts, list_operator_deployments
 from .._kubeblocks.rules.database import PLACEMENT_ANNOTATION
+from .._kubeblocks.rules.formats import select_known
 from .._module import Module
 from .._postgresql.rules.setup import get_setup
 from .._report import shorten_list
 from .._spec.operations import UninstallSpec
-from .journal import Journal
 from .remover import Remover
 from .rules.objects import describe_object
 from .rules.plan import (
@@ -231,3 +236,29 @@ def refuse(reasons: Sequence[str]) -> None:
     """Raise ModuleError that lists the reasons why nothing was deleted, unless there are no reasons."""
     if reasons:
         raise ModuleError("\n  ".join(["Nothing was deleted:", *reasons]))
+
+
+@dataclass
+class Journal:
+    """Hold what a later run of ``uninstall`` needs to finish the work of an earlier run."""
+
+    uids: dict[str, str] = field(default_factory=dict)  # host → the UID of its cluster
+    databases: list[str] = field(default_factory=list)  # the databases that a person has named for deletion
+    left: list[str] = field(default_factory=list)  # the hosts in which those databases may still be
+
+
+def read_journal(path: Path) -> Journal:
+    """Read the journal of ``uninstall`` from a file, or return an empty journal if the file does not exist.
+
+    Raises ModuleError if the file has no valid journal.
+    """
+    try:
+        values = dict(json.loads(Folder(str(path.parent)).read(path.name) or "{}"))
+        return Journal(**select_known(Journal, values))
+    except (ValueError, TypeError) as problem:
+        raise ModuleError(f"cannot read {path}: {problem}. Delete it, and name all databases again.") from problem
+
+
+def write_journal(path: Path, journal: Journal) -> None:
+    """Write the journal of ``uninstall`` to a file on this host, as JSON."""
+    Folder(str(path.parent)).write(path.name, json.dumps(asdict(journal), indent=1).encode())

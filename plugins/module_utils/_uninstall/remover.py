@@ -16,6 +16,7 @@ from .._kube.client import Client
 from .._kube.cluster_info import require_cluster_uid
 from .._kube.errors import ApiError, ModuleError
 from .._kube.objects import collection_path
+from .._kube.ownership import is_being_deleted
 from .._kube.wait import wait_until
 from .._module import Module
 from .._report import shorten_list
@@ -124,7 +125,7 @@ class Remover:
         """
         try:
             # The deletion comes first, because the operator adds its finalizer again to what is not being deleted.
-            if body["metadata"].get("deletionTimestamp"):
+            if is_being_deleted(body):
                 remove_finalizers(self.client, body["path"], body["metadata"])
                 if body["kind"] == "Pod" and self._count_seconds_since_deletion(body) > _LOST_NODE_SECONDS:
                     self.client.delete(body["path"], uid=body["metadata"]["uid"], is_forced=True)

@@ -89,7 +89,7 @@ def test_killed_update_leaves_nothing_behind(pods: LocalPods, monkeypatch: pytes
     module = Module(
         to_spec(EtcdSpec, {**options, "namespace": "db", "name": "one", "wait_timeout": TIMEOUT}), output=print
     )
-    monkeypatch.setattr(Module, "client", lambda _module: SimpleNamespace(line=etcd.database.line))
+    monkeypatch.setattr(Module, "client", lambda _module: SimpleNamespace(series=etcd.database.series))
     ended = configured.apply_settings(module)
     assert (ended["changed"], len(ended["restarted"])) == (True, 3)
     assert [read_settings(pod.template.read_text()) for pod in pods.pods] == 3 * [before]

@@ -204,7 +204,7 @@ def test_switchover_and_backup(lab: Lab, tmp_path: Path) -> None:
         ("repair", {}, "does not offer repair with KubeBlocks 0.9"),
         ("restore", {"restore_give_up": ["k8s-2", "k8s-3"]}, "does not offer restore with KubeBlocks 0.9"),
         ("site", {"etcd_quota": "1Gi"}, "does not offer another version or other settings of etcd"),
-        ("site", {"kubeblocks_version": "1.0.2"}, "[version.other_line]"),
+        ("site", {"kubeblocks_version": "1.0.2"}, "[version.other_series]"),
     ],
 )
 def test_refusals(lab: Lab, playbook: str, more: dict[str, Any], expected: str) -> None:

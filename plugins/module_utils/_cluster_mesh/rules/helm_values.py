@@ -1,5 +1,5 @@
 # Private to this collection.
-"""Build the values of Cilium's Helm chart for one cluster of a mesh.
+"""Build the values of Cilium's Helm chart for one cluster of a mesh, and choose the cluster that is updated first.
 
 The values are complete, sorted and the same in each run. The functions are pure.
 """
@@ -179,3 +179,19 @@ def _set_images(values: dict[str, Any], settings: Settings) -> None:
     }
     if settings.certificates == CERTGEN:
         values["certgen"]["image"] = {"repository": f"{settings.registry}/cilium/certgen", **pinned}
+
+
+def choose_first_update(planned: Mapping[str, str], installed: Mapping[str, str], control: str) -> str:
+    """Return the cluster whose Cilium is updated and verified first, or "" if no cluster needs to go first.
+
+    The result is "" if there is only one cluster, if all have their version, or if some have no Cilium yet. Then
+    nothing can be verified in between.
+
+    ``planned`` and ``installed`` map each host to a version. A cluster that already has its version is chosen again,
+    because an earlier run may have failed there. ``control`` is the control plane, which is only chosen if there is no
+    other candidate.
+    """
+    updated = [name for name, version in planned.items() if installed.get(name) == version]
+    if len(planned) < 2 or len(updated) == len(planned) or not all(installed.get(name) for name in planned):
+        return ""
+    return min(updated or planned, key=lambda name: name == control)

@@ -1,19 +1,22 @@
 # Private to this collection.
-"""Check the settings of a Cilium Cluster Mesh against the networks and nodes that its clusters have.
+"""Check the settings of a mesh against the networks and nodes of its clusters, and edit their lists of peers.
 
-The functions are pure.
+Cilium keeps the list of peers in Secrets, with an entry under the name of each peer, and the peer's files as
+``name.suffix``. A disconnected cluster is taken out in a way that lets its entries be restored. The functions are pure.
 """
 
 from __future__ import annotations
 
 import ipaddress
-from collections.abc import Iterable, Mapping
+from collections.abc import Collection, Iterable, Mapping
 from typing import Any
 
 from ..._findings.finding import Finding, Severity
 from ..._kube.networks import parse_networks
 from ..._report import shorten_list
 from .config import NODE_PORT, MeshConfig, Network, parse_cidrs, select_members
+
+Entries = Mapping[str, str]
 
 
 def check_networks(configs: Iterable[MeshConfig], clusters: Mapping[str, Mapping[str, Any]]) -> list[Finding]:
@@ -91,3 +94,21 @@ def check_nodes(configs: Iterable[MeshConfig], clusters: Mapping[str, Mapping[st
 def _overlaps(network: Network, text: str) -> bool:
     """Return whether a network overlaps with the CIDR in a text."""
     return bool(network.overlaps(ipaddress.ip_network(text, strict=False)))
+
+
+def split_peers(
+    current: Entries, kept: Entries, disconnected: Collection[str], members: Collection[str]
+) -> tuple[dict[str, str], dict[str, str]]:
+    """Return the new data of a Secret with Cilium's peers, and the entries of disconnected peers to keep for later.
+
+    ``current`` is the data of the Secret, and ``kept`` are the entries that were set aside earlier. A kept entry is
+    restored if its cluster is among ``members`` and is no longer ``disconnected``. A current entry replaces a kept one.
+    """
+    entries = {**{key: value for key, value in kept.items() if _belongs_to(key, members)}, **current}
+    removed = {key: value for key, value in entries.items() if _belongs_to(key, disconnected)}
+    return {key: value for key, value in entries.items() if key not in removed}, removed
+
+
+def _belongs_to(key: str, peers: Collection[str]) -> bool:
+    """Return whether a key in the list of peers is the entry or one of the TLS files of one of these peers."""
+    return key in peers or any(key.startswith(f"{peer}.etcd-client") for peer in peers)

@@ -28,7 +28,7 @@ class Address(TypedDict):
     reached: dict[str, float | None]  # vantage → milliseconds, or None if the address was not reached from there
 
 
-class Member(TypedDict):
+class ReachableMember(TypedDict):
     """Describe one member of a database with its role and its addresses for clients."""
 
     member: str  # the name of its Pod
@@ -39,7 +39,9 @@ class Member(TypedDict):
     addresses: list[Address]
 
 
-def collect_members(database: Database, clusters: Mapping[str, Mapping[str, Any]], client_port: int) -> list[Member]:
+def collect_members(
+    database: Database, clusters: Mapping[str, Mapping[str, Any]], client_port: int
+) -> list[ReachableMember]:
     """Return every member of a database with its context, its role and its addresses, which are not yet tested.
 
     ``clusters`` maps the context of each data plane to what was read there: its ``error``, the ``samples`` of its
@@ -137,7 +139,7 @@ def _get_peer_addresses(service: Mapping[str, Any], client_port: int) -> list[tu
     return [(PEER, f"{metadata['name']}.{metadata['namespace']}.svc", client_port)]
 
 
-def sort_members(members: Iterable[Member], left_out: Iterable[str] = ()) -> list[Member]:
+def sort_members(members: Iterable[ReachableMember], left_out: Iterable[str] = ()) -> list[ReachableMember]:
     """Return the members in the order in which clients should try them, without those in ``left_out`` contexts.
 
     The leader comes first if it is reachable, then the other reachable members, and then the rest.
@@ -146,7 +148,7 @@ def sort_members(members: Iterable[Member], left_out: Iterable[str] = ()) -> lis
     return sorted(included, key=lambda member: (not (member["leader"] and is_reached(member)), not is_reached(member)))
 
 
-def is_reached(member: Member, vantage: str = "") -> bool:
+def is_reached(member: ReachableMember, vantage: str = "") -> bool:
     """Return whether an address of the member was reached from the vantage, or from any vantage if that is ""."""
     return any(_get_fastest_time(address, vantage) is not None for address in member["addresses"])
 
@@ -164,7 +166,7 @@ def _get_fastest_time(address: Address, vantage: str) -> float | None:
     return min(times, default=None)
 
 
-def select_endpoints(members: Iterable[Member], vantage: str = "") -> list[dict[str, Any]]:
+def select_endpoints(members: Iterable[ReachableMember], vantage: str = "") -> list[dict[str, Any]]:
     """Choose one address of each member for clients: the first that was reached, or else the first of all.
 
     Only ``vantage`` counts, or every vantage if it is "". Each endpoint has ``member``, ``context``, ``leader``,
@@ -215,7 +217,7 @@ def _describe_moved_address(context: str, service: Mapping[str, Any], listed: Ma
 
 
 def find_endpoint_problems(
-    members: Sequence[Member], left_out: Iterable[str], database: Database, unanswered: Collection[str] = ()
+    members: Sequence[ReachableMember], left_out: Iterable[str], database: Database, unanswered: Collection[str] = ()
 ) -> list[str]:
     """Return a line for each skipped context, and for each member that clients may be unable to reach.
 
@@ -241,14 +243,14 @@ def find_endpoint_problems(
     return problems
 
 
-def estimate_commits(members: Sequence[Member], contexts: Iterable[str]) -> dict[str, float]:
+def estimate_commits(members: Sequence[ReachableMember], contexts: Iterable[str]) -> dict[str, float]:
     """Return the milliseconds that a commit waits for the network, for a client in each of these contexts.
 
     That is the round trip to the leader, plus the round trip from the leader's cluster to the nearest other member. A
     context is left out if one of these was not measured. The result is empty unless there is exactly one leader.
     """
 
-    def find_fastest(targets: Iterable[Member], vantage: str) -> float | None:
+    def find_fastest(targets: Iterable[ReachableMember], vantage: str) -> float | None:
         times = [_get_fastest_time(address, vantage) for member in targets for address in member["addresses"]]
         return min((each for each in times if each is not None), default=None)
 

@@ -13,7 +13,6 @@ from ..._kube.parallel import query_all
 from ..._kubeblocks.credentials import Credentials
 from ..._kubeblocks.rules.database import Database
 from ..etcdctl import AGENT_CONTAINER, MemberPod, choose_container
-from ..last_log import read_last_log
 from ..member_pods import (
     STATUS_SECONDS,
     MemberPods,
@@ -22,6 +21,7 @@ from ..member_pods import (
     make_status_command,
     raise_if_user_missing,
 )
+from ..members import read_last_log
 from ..rules.etcdctl import is_user_missing
 from ..rules.member_status import MemberStatus
 from .disks import READ_SCRIPT, read_disks

@@ -5,6 +5,7 @@ from __future__ import annotations
 
 from ..._kube.client import Client
 from ..._kube.errors import ModuleError
+from ..._kube.ownership import is_being_deleted
 from ..._kube.quantities import parse_size
 from ..._kubeblocks.clusters import cluster_path
 from ..._kubeblocks.roll import get_pod_path
@@ -44,9 +45,7 @@ def plan_volumes(
         cluster = control.get(cluster_path(database.namespace, database.name), missing_ok=False)
         spec = get_component(cluster)[1]["volumeClaimTemplates"][0]["spec"]
         existing = observer.clients[members[pod].context].get(get_claim_path(database, pod))
-        present = (
-            get_storage(existing["spec"]) if existing and not existing["metadata"].get("deletionTimestamp") else ""
-        )
+        present = get_storage(existing["spec"]) if existing and not is_being_deleted(existing) else ""
         size = max(get_storage(spec), module.spec.storage, key=parse_size)
         if parse_size(size) <= parse_size(present) and members[pod].is_healthy:
             module.display(f"{pod}: it works, and keeps its volume of {size}. For a larger one, increase etcd_storage")

@@ -8,7 +8,7 @@ from collections.abc import Callable, Mapping
 from pathlib import Path
 from typing import Any
 
-from ..._backup.backups import Store, find_backup, open_store
+from ..._backup.backups import BackupStore, find_backup, open_store
 from ..._backup.rules.manifest import Backup, make_database_key
 from ..._kube.errors import ApiError, ModuleError
 from ..._kube.parallel import query_all
@@ -87,7 +87,7 @@ def _count_keys(target: RestoredDatabase, view: MembersView) -> int:
 
 
 def _restore(
-    target: RestoredDatabase, view: MembersView, store: Store, backup: Backup, earlier: Restore | None
+    target: RestoredDatabase, view: MembersView, store: BackupStore, backup: Backup, earlier: Restore | None
 ) -> None:
     """Restore the snapshot in all members, restart them with it, and note each stage in the record of restores.
 

@@ -41,7 +41,7 @@ etcdutl snapshot status "$copy/db" --write-out=json
 
 
 @dataclass(frozen=True)
-class MemberState:
+class RestoredMember:
     """Describe one running member for a restore: whether it has a quorum, and which data it uses."""
 
     state: str  # QUORUM, ALONE, UNCLEAR or LEARNER
@@ -52,7 +52,7 @@ class MemberState:
     voters: Collection[str] = ()  # the names of the voters of its etcd, or empty if they are unknown
 
 
-def read_state(pod: MemberPod) -> MemberState:
+def read_state(pod: MemberPod) -> RestoredMember:
     """Find out whether the member in a Pod has a quorum, which etcd its data belongs to, and who votes there.
 
     Raises ApiError if etcd does not run.
@@ -73,7 +73,7 @@ def read_state(pod: MemberPod) -> MemberState:
         elif entry and entry["learner"]:
             state = LEARNER
     voters = [each["name"] for each in members if not each["learner"]]
-    return MemberState(state, reason, log.cluster_id, log.is_current, status, voters if all(voters) else ())
+    return RestoredMember(state, reason, log.cluster_id, log.is_current, status, voters if all(voters) else ())
 
 
 def _find_state(code: int, output: str) -> tuple[str, str]:

@@ -14,7 +14,7 @@ from ..etcdctl import MemberPod
 from ..member_pods import MemberPods, find_member_pods
 from ..repair.disks import read_disks
 from ..repair.observe import get_agent_pods
-from .member_state import MemberState, read_revision, read_state
+from .member_state import RestoredMember, read_revision, read_state
 from .rules.quorum_loss import ALONE, LOST, UNCLEAR, Voter, give_up_others
 
 _DEADLINE = 660.0  # requests have shorter timeouts, except for copies of large databases
@@ -34,7 +34,7 @@ class _ContextView:
     """Hold what the members in one cluster have answered."""
 
     found: MemberPods
-    answers: Mapping[str, tuple[MemberState, int]]  # the state and the revision of each member whose etcd runs
+    answers: Mapping[str, tuple[RestoredMember, int]]  # the state and the revision of each member whose etcd runs
     errors: Mapping[str, Exception]
     stoppable: Collection[str]  # the other members whose data can be set aside now
 
@@ -74,7 +74,7 @@ def read_view(clients: Mapping[str, Client], database: Database, marked: Collect
     return MembersView(give_up_others(voters), pods, responding)
 
 
-def _read_member(pod: MemberPod) -> tuple[MemberState, int]:
+def _read_member(pod: MemberPod) -> tuple[RestoredMember, int]:
     """Return the state of a member, and the revision up to which it has all writes, or 0 if that is unknown.
 
     Raises ApiError if etcd does not run.

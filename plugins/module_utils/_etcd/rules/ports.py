@@ -12,9 +12,9 @@ from itertools import product
 from typing import Any
 
 from ..._findings.finding import Finding
-from ..._kube.lines import CURRENT, Line
 from ..._kube.network_policies import API_VERSION, KIND, Policy, has_port, select_isolating
 from ..._kube.ownership import OWN_LABELS
+from ..._kube.release_series import CURRENT, ReleaseSeries
 from ..._kubeblocks.rules.database import Database
 from ..._kubeblocks.rules.services import DATABASE_LABEL
 from ..._report import make_line, shorten_list
@@ -92,18 +92,18 @@ def _list_opening(
 
 
 def check_policies(
-    context: str, policies: Sequence[Policy], members: Sequence[Mapping[str, str]], line: Line = CURRENT
+    context: str, policies: Sequence[Policy], members: Sequence[Mapping[str, str]], series: ReleaseSeries = CURRENT
 ) -> list[Finding]:
     """Return a finding if the NetworkPolicies of a cluster would leave KubeBlocks' agent in the members open.
 
-    It assumes that the network plugin obeys the policies. ``members`` has the labels of each member's Pod. ``line`` is
-    the release series, which determines the agent's ports.
+    It assumes that the network plugin obeys the policies. ``members`` has the labels of each member's Pod. ``series``
+    is the release series, which determines the agent's ports.
     """
     if not _are_isolated(policies, members):
         message, cure = "no NetworkPolicy closes the agent of KubeBlocks", "Run site"
-    elif names := _list_opening(policies, members, line.agent_ports):
+    elif names := _list_opening(policies, members, series.agent_ports):
         message = f"NetworkPolicy {shorten_list(names)} opens the agent of KubeBlocks"
-        cure = f"Take the ports {' and '.join(map(str, line.agent_ports.values()))} out of it, or the members"
+        cure = f"Take the ports {' and '.join(map(str, series.agent_ports.values()))} out of it, or the members"
     else:
         return []
     return [Finding("network_policy.open", context, message, _IMPACT, cure)]

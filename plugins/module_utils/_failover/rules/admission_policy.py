@@ -13,7 +13,7 @@ from collections.abc import Sequence
 from contextlib import suppress
 from typing import Any
 
-from ..._kube.lines import CURRENT, Line
+from ..._kube.release_series import CURRENT, ReleaseSeries
 
 with suppress(ImportError):  # comes with the package kubernetes; _execute.execute reports if that is missing
     import yaml
@@ -225,17 +225,17 @@ spec:
 
 
 def make_policy(
-    marked: Sequence[str], affected: Sequence[str], former: Sequence[str] = (), line: Line = CURRENT
+    marked: Sequence[str], affected: Sequence[str], former: Sequence[str] = (), series: ReleaseSeries = CURRENT
 ) -> list[dict[str, Any]]:
     """Return the ValidatingAdmissionPolicy for marked contexts and its binding, in the order of their creation.
 
     ``affected`` names the Clusters with members in the ``marked`` contexts, and ``former`` the Clusters that were
-    deleted while they had members there, both as ``namespace/name``. ``line`` is the release series of KubeBlocks,
+    deleted while they had members there, both as ``namespace/name``. ``series`` is the release series of KubeBlocks,
     which determines the API groups and versions that the policy matches.
     """
     policy, binding = yaml.safe_load_all(_POLICY)
     for rule in policy["spec"]["matchConstraints"]["resourceRules"]:
-        group, version = line.get_api(f"{rule['apiGroups'][0]}/{rule['apiVersions'][0]}").split("/")
+        group, version = series.get_api(f"{rule['apiGroups'][0]}/{rule['apiVersions'][0]}").split("/")
         rule |= {"apiGroups": [group], "apiVersions": [version]}
     names = {"marked": marked, "affected": affected, "former": former}
     policy["spec"]["variables"] = [

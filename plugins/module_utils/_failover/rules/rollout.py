@@ -10,6 +10,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
+from ..._kube.ownership import is_being_deleted
 from ..._kubeblocks.rules.operator import DISABLED_FLAG, get_arguments, get_flag
 
 CONFIGURED, ROLLED_OUT, LEADER, RECONCILES = "configured", "rolled_out", "leader", "reconciles"
@@ -83,8 +84,7 @@ def _has_leader(deployment: Mapping[str, Any], rollout: Mapping[str, Any]) -> bo
     current_pods = [
         pod["metadata"]["name"]
         for pod in rollout["pods"]
-        if get_arguments({"spec": {"template": pod}}, names) == get_arguments(deployment)
-        and not pod["metadata"].get("deletionTimestamp")
+        if get_arguments({"spec": {"template": pod}}, names) == get_arguments(deployment) and not is_being_deleted(pod)
     ]
     own_pods = [name for name in current_pods if name.rpartition("-")[0].rpartition("-")[0] == _get_name(deployment)]
     return any(name in rollout["leaders"] for name in own_pods)

@@ -140,7 +140,7 @@ def _get_state_from_traces(traces: MemberTraces, *, by_quorum: bool, is_listed: 
 
 
 @dataclass(frozen=True)
-class MemberState:
+class ReturningMember:
     """Describe the state of one member in a context that has returned."""
 
     name: str  # its database and its Pod, such as "etcd/one one-etcd-1"
@@ -160,7 +160,7 @@ class ReturningContext:
     credential_problem: str = ""  # why the operator's credential does not work there, or "" if it works
     orphans: Sequence[str] = ()  # each as "Kind namespace/name"
     claims: Sequence[str] = ()  # the PersistentVolumeClaims among the orphans
-    members: Sequence[MemberState] = ()
+    members: Sequence[ReturningMember] = ()
     voters: Mapping[str, int] = field(default_factory=dict)  # database → the number of its voters
     all_contexts_answered: bool = False  # whether all other contexts responded when the orphans were listed
     is_reachable: bool = False  # whether its API server responded to this host and to the control plane each time

@@ -10,7 +10,7 @@ from collections.abc import Mapping
 
 from ..._kubeblocks.rules.database import Database
 from ..._kubeblocks.rules.members import MemberView
-from ..._kubeblocks.rules.quorum import Member
+from ..._kubeblocks.rules.quorum import QuorumMember
 from .verdict import Reachability
 
 
@@ -34,7 +34,7 @@ def get_context_views(view: MemberView, database: Database) -> dict[str, Reachab
     return contexts
 
 
-def merge_member_views(views: Mapping[str, MemberView], database: Database) -> list[Member]:
+def merge_member_views(views: Mapping[str, MemberView], database: Database) -> list[QuorumMember]:
     """Combine the members' observations into one member list with the health of each, for calculating the quorum.
 
     ``views`` maps each member to what it observed, and a member without a view is not healthy. Each entry of the result

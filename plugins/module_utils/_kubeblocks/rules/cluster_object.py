@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from ..._kube.lines import get_cluster_line
+from ..._kube.release_series import get_cluster_series
 from .database import PLACEMENT_ANNOTATION, Database, is_unique
 
 ABSENT = "absent"  # stands for the phase of a Cluster that does not exist
@@ -47,7 +47,7 @@ def parse_database(cluster: Mapping[str, Any], component: str) -> Database:
         offline,
         has_unique_services,
         definition,
-        get_cluster_line(cluster),
+        get_cluster_series(cluster),
     )
 
 

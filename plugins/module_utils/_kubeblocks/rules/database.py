@@ -7,7 +7,7 @@ from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
-from ..._kube.lines import CURRENT, Line
+from ..._kube.release_series import CURRENT, ReleaseSeries
 
 COMPONENT_LABEL = "apps.kubeblocks.io/component-name"
 POD_NAME_LABEL = "apps.kubeblocks.io/pod-name"
@@ -49,7 +49,7 @@ class Database:
     offline: Sequence[str] = ()  # the Pods that are offline, and whose ordinals are skipped
     has_unique_services: bool = False  # whether the Service of each member exists only in the member's context
     definition: str = ""  # the name of its ComponentDefinition, by which its engine is known
-    line: Line = CURRENT  # the release series of its KubeBlocks
+    series: ReleaseSeries = CURRENT  # the release series of its KubeBlocks
 
     @property
     def pods(self) -> list[str]:
@@ -66,7 +66,7 @@ class Database:
 
     def get_service(self, pod: str) -> str:
         """Return the name of the Service that KubeBlocks makes for a member."""
-        return pod.replace(self.workload, self.workload + self.line.peer_infix, 1)
+        return pod.replace(self.workload, self.workload + self.series.peer_infix, 1)
 
     def members_in(self, context: str) -> list[str]:
         """Return the names of the members that the placement puts into this context."""

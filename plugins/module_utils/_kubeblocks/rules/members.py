@@ -12,8 +12,9 @@ from typing import Any, NotRequired, TypedDict, cast
 
 from ..._findings.finding import Finding, Severity
 from ..._kube.certificates import find_first_expiry, find_overdue_time
+from ..._kube.ownership import is_being_deleted
 from .database import Database
-from .quorum import Member
+from .quorum import QuorumMember
 from .tls import OWN_PREFIX
 
 EVICTED = "it is being evicted, and works until the others can do without it"
@@ -131,7 +132,7 @@ def discount_strays(samples: Sequence[MemberSample]) -> list[MemberSample]:
     ]
 
 
-def list_voters(database: Database, samples: Sequence[MemberSample]) -> list[Member]:
+def list_voters(database: Database, samples: Sequence[MemberSample]) -> list[QuorumMember]:
     """Return the members of a database, learners included, in the form that the calculation of the quorum needs.
 
     They come from the first member list that a member with a quorum has returned. Without such a list, the Pods of the
@@ -152,7 +153,7 @@ def list_voters(database: Database, samples: Sequence[MemberSample]) -> list[Mem
         else [(pod, True) for pod in contexts]
     )
     return [
-        Member(name=name, domain=contexts.get(name, ""), voter=is_voter, healthy=name in healthy)
+        QuorumMember(name=name, domain=contexts.get(name, ""), voter=is_voter, healthy=name in healthy)
         for name, is_voter in listed
     ]
 
@@ -218,7 +219,7 @@ def is_evicted(pod: Mapping[str, Any], container: str) -> bool:
 
     The hook may keep the container working for minutes.
     """
-    if not pod["metadata"].get("deletionTimestamp"):
+    if not is_being_deleted(pod):
         return False
     statuses, containers = pod["status"].get("containerStatuses", []), pod["spec"]["containers"]
     is_running = any(each["name"] == container and "running" in each.get("state", {}) for each in statuses)
@@ -237,7 +238,7 @@ def get_pod_phase(pod: Mapping[str, Any], container: str) -> str:
     Examples are "Pending" and "CrashLoopBackOff". A Pod that is being deleted is always "Terminating". If the container
     runs but the agent of KubeBlocks is waiting, the result is the reason of the agent.
     """
-    if pod["metadata"].get("deletionTimestamp"):
+    if is_being_deleted(pod):
         return "Terminating"
     status = pod["status"]
     states = {entry["name"]: entry.get("state", {}) for entry in status.get("containerStatuses", [])}

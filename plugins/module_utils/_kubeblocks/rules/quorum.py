@@ -14,7 +14,7 @@ from typing import Any, NotRequired, TypedDict
 SAFE, NO_SPARE, LOST = "SAFE", "NO_SPARE", "LOST"
 
 
-class Member(TypedDict):
+class QuorumMember(TypedDict):
     """Describe one member of the member list with the facts that the calculation of the quorum needs."""
 
     name: str
@@ -58,7 +58,7 @@ class QuorumState:
         return asdict(self)
 
 
-def assume_lost(member: Member, domains: Collection[str]) -> Member:
+def assume_lost(member: QuorumMember, domains: Collection[str]) -> QuorumMember:
     """Return a copy of a member that is not healthy if its context is one of the lost ``domains``."""
     lost = member.copy()
     lost["healthy"] = member["healthy"] and member["domain"] not in domains
@@ -66,7 +66,7 @@ def assume_lost(member: Member, domains: Collection[str]) -> Member:
 
 
 def calculate_quorum(
-    members: Sequence[Member], lost: Collection[str], failure_domains: Mapping[str, str] | None = None
+    members: Sequence[QuorumMember], lost: Collection[str], failure_domains: Mapping[str, str] | None = None
 ) -> QuorumState:
     """Return the quorum and the spare that a database has without the contexts in ``lost``.
 

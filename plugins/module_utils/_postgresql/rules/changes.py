@@ -16,6 +16,7 @@ from ..._guard.election.election import EMPTY, MEMBERS, STOPPED, WARM
 from ..._guard.election.health import MAX_LAG
 from ..._guard.places import DEFINITION_VARIABLE
 from ..._guard.report import MemberReport
+from ..._kube.ownership import is_being_deleted
 from ..._kubeblocks.rules.members import MemberSample, get_pod_phase
 from ..._kubeblocks.rules.roll import RollMember, RollView
 from .members import BAD_SOURCE, Report, find_member_problems
@@ -50,7 +51,7 @@ def parse_settings(answer: MemberReport) -> dict[str, Setting]:
 
 
 @dataclass(frozen=True)
-class Member:
+class ObservedMember:
     """Describe one member of a PostgreSQL with its Pod, its volume claim and all that it has answered."""
 
     pod: str
@@ -69,7 +70,7 @@ class Member:
     @property
     def uid(self) -> str:
         """Return the UID of the member's Pod, or an empty string if the Pod is missing or is being deleted."""
-        return "" if not self.body or self.body["metadata"].get("deletionTimestamp") else self.body["metadata"]["uid"]
+        return "" if not self.body or is_being_deleted(self.body) else self.body["metadata"]["uid"]
 
     @property
     def has_container(self) -> bool:
@@ -140,7 +141,7 @@ class Member:
 class Members:
     """Describe the members of one PostgreSQL as they were read at one time."""
 
-    by_pod: Mapping[str, Member]
+    by_pod: Mapping[str, ObservedMember]
     unreachable: Sequence[str] = ()  # A line for each cluster that does not respond.
     marked: Sequence[str] = ()  # The marked contexts. Their members were not asked, and are not in by_pod.
 
@@ -161,7 +162,7 @@ class Members:
         return [each.pod for each in running if not (each.report and each.report.has_server_answered)]
 
     @property
-    def primary(self) -> Member | None:
+    def primary(self) -> ObservedMember | None:
         """Return the member that is a healthy primary, or None if there is none."""
         return next((each for each in self.by_pod.values() if each.is_primary and each.is_healthy), None)
 
@@ -224,7 +225,7 @@ def must_delay_parameters(members: Members, setup: Setup) -> bool:
     return has_small and any(each.is_too_small(setup) or not each.has_container for each in replicas)
 
 
-def list_restart_parameters(member: Member, members: Members, setup: Setup) -> list[str]:
+def list_restart_parameters(member: ObservedMember, members: Members, setup: Setup) -> list[str]:
     """Return the names of the parameters that a restart of this member would apply now.
 
     A standby takes a lower limit, such as ``max_connections``, only after the primary has, so such limits are left out
@@ -237,7 +238,7 @@ def list_restart_parameters(member: Member, members: Members, setup: Setup) -> l
     return [name for name in member.compare(setup).restart if name not in later]
 
 
-def predict_reason(member: Member, setup: Setup) -> str:
+def predict_reason(member: ObservedMember, setup: Setup) -> str:
     """Predict for check mode why a member will need a restart once it has read the new parameters.
 
     Returns a phrase such as ``a restart for max_connections``, or an empty string if no restart will be needed. The
@@ -254,7 +255,7 @@ def _describe_restart(names: Sequence[str]) -> str:
     return f"a restart for {', '.join(names)}" if names else ""
 
 
-def find_reason(member: Member, members: Members, setup: Setup, definition: str) -> str:
+def find_reason(member: ObservedMember, members: Members, setup: Setup, definition: str) -> str:
     """Return why a member needs a new Pod, or an empty string if it needs none.
 
     The reason is a phrase such as ``another image``. Either the Pod was not made from the ComponentDefinition named

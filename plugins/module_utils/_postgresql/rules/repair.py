@@ -10,7 +10,8 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from ..._guard.election.election import EMPTY, STANDBY, STARTING, STOPPED, WARM
-from .changes import Member, Members
+from ..._kube.ownership import is_being_deleted
+from .changes import Members, ObservedMember
 
 NEW_POD, NEW_COPY, NEW_VOLUME = "a new Pod", "a new copy of the data", "a new volume"
 DROP_LOST_SLOTS = (
@@ -20,7 +21,7 @@ DROP_LOST_SLOTS = (
 _FULL = 2**25  # bytes; with less, there is no room for the next two files of the WAL
 
 
-def _is_full(member: Member) -> bool:
+def _is_full(member: ObservedMember) -> bool:
     """Return whether a member's volume is known to have no room for the next two WAL files."""
     return member.sample is not None and member.sample.get("free", _FULL) < _FULL
 
@@ -66,16 +67,16 @@ def choose_cure(pod: str, history: Sequence[Members], *, is_named: bool) -> tupl
     return _choose_for_standby(states, history[-1])
 
 
-def _find_volume_problem(member: Member, members: Members) -> str:
+def _find_volume_problem(member: ObservedMember, members: Members) -> str:
     """Return a reason for which even a member that works may get a new volume, or an empty string."""
-    if member.claim and member.claim["metadata"].get("deletionTimestamp"):
+    if member.claim and is_being_deleted(member.claim):
         return "the old one is being deleted"
     if member.report and member.report.has_bad_pages:
         return "it has pages with a wrong checksum"
     return "only its volume has no room" if _is_short_alone(member, members) else ""
 
 
-def _choose_for_standby(states: Sequence[Member], members: Members) -> tuple[str, str]:
+def _choose_for_standby(states: Sequence[ObservedMember], members: Members) -> tuple[str, str]:
     """Return the cure and its reason for an unhealthy member whose guard answers, or two empty strings."""
     if _has_stopped_replaying(states, members):
         return NEW_POD, "it does not replay the WAL that it has"
@@ -95,7 +96,7 @@ def _is_dead(pod: str, history: Sequence[Members]) -> bool:
     return not any(signs) and (bool(signs) or not history[-1].by_pod[pod].has_container)
 
 
-def _has_stopped_replaying(states: Sequence[Member], members: Members) -> bool:
+def _has_stopped_replaying(states: Sequence[ObservedMember], members: Members) -> bool:
     """Return whether a replica streams without replaying anything, and can be spared for a restart.
 
     That happens when its startup process hangs. Such a replica still confirms commits, so the third member must confirm
@@ -107,13 +108,13 @@ def _has_stopped_replaying(states: Sequence[Member], members: Members) -> bool:
     return is_spare and len(states) > 1 and len(positions) == 1 and 0 not in positions
 
 
-def _is_short_alone(member: Member, members: Members) -> bool:
+def _is_short_alone(member: ObservedMember, members: Members) -> bool:
     """Return whether this member is read-only and alone lacks room, so that it keeps all members read-only."""
     short = [each.pod for each in members.by_pod.values() if not each.has_room]
     return member.report is not None and member.report.is_read_only and short == [member.pod]
 
 
-def rank_cure(member: Member, cure: str) -> tuple[bool, int]:
+def rank_cure(member: ObservedMember, cure: str) -> tuple[bool, int]:
     """Return the key by which cures are sorted: new Pods first, and then the members with the oldest votes.
 
     The order matters, because whether a member's data may be deleted depends on the other members: on whether they run,
@@ -123,7 +124,7 @@ def rank_cure(member: Member, cure: str) -> tuple[bool, int]:
     return cure != NEW_POD, (guard.number or 0) if guard else 0
 
 
-def _is_waiting(states: Sequence[Member]) -> bool:
+def _is_waiting(states: Sequence[ObservedMember]) -> bool:
     """Return whether a member has got a new volume already, and waits for the others or copies their data."""
     sizes = {each.sample.get("free") for each in states if each.sample}
     report = states[-1].report
@@ -132,7 +133,7 @@ def _is_waiting(states: Sequence[Member]) -> bool:
     return len(sizes) > 1 or (report.guard.number is None and len(report.guard.heard) < 2)
 
 
-def _is_catching_up(states: Sequence[Member]) -> bool:
+def _is_catching_up(states: Sequence[ObservedMember]) -> bool:
     """Return whether a member has advanced in the later half of the readings, as it does after copying the data.
 
     A member that stops again and again does not count, because it replays the same WAL each time.
@@ -143,7 +144,7 @@ def _is_catching_up(states: Sequence[Member]) -> bool:
     return roles <= {EMPTY, STARTING, WARM, STANDBY} and (len(positions) > 1 or (EMPTY in roles and len(roles) > 1))
 
 
-def _find_data_problem(states: Sequence[Member], members: Members) -> str:
+def _find_data_problem(states: Sequence[ObservedMember], members: Members) -> str:
     """Return why a member needs a new copy of the data, or an empty string.
 
     The result is empty if the member makes progress, or does not hear a primary.
@@ -162,7 +163,7 @@ def _find_data_problem(states: Sequence[Member], members: Members) -> str:
     return _find_standstill(states, roles)
 
 
-def _find_standstill(states: Sequence[Member], roles: set[str]) -> str:
+def _find_standstill(states: Sequence[ObservedMember], roles: set[str]) -> str:
     """Return why a member has made no progress during these readings, or an empty string if that is not certain."""
     # On a busy node, Patroni may not have tried yet. And after one stop, it may be in a long recovery.
     has_tried = bool(states[0].report and states[0].report.scope) or any(each.is_refused for each in states)
@@ -174,7 +175,7 @@ def _find_standstill(states: Sequence[Member], roles: set[str]) -> str:
     return "it cannot follow the primary" if _keeps_its_position(states) else ""
 
 
-def _keeps_its_position(states: Sequence[Member]) -> bool:
+def _keeps_its_position(states: Sequence[ObservedMember]) -> bool:
     """Return whether a standby has replayed nothing during these readings.
 
     A single answer among timeouts does not show that.

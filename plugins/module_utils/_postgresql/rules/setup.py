@@ -48,7 +48,6 @@ class Setup:
     pull_secrets: Sequence[str]
     parameters: Mapping[str, Any]
     failover_seconds: int
-    format: int = FORMAT  # of this record
     backup_image: str = ""  # The image with rclone, or empty without backups.
     # The next four fields keep their values when backups are turned off.
     backup_place: str = ""  # the address of the bucket, with the prefix
@@ -77,6 +76,7 @@ class Setup:
     etcd_contexts: Mapping[str, str] = field(default_factory=dict)
     # What the database is restored from. It is empty when the restore is finished.
     restore: Mapping[str, Any] = field(default_factory=dict)
+    format: int = FORMAT  # of this record
     tried: str = ""  # The trial_id of the setup that was last tried.
     patroni: str = ""  # The version of Patroni in the image.
     values: Mapping[str, str] = field(default_factory=dict)  # The parameters as PostgreSQL shows them.

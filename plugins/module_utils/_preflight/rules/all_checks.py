@@ -11,7 +11,7 @@ from dataclasses import replace
 from typing import Any
 
 from ..._findings.finding import Finding, Severity
-from ..._kube import exposure, lines
+from ..._kube import exposure, release_series
 from ..._kubeblocks.rules import marks
 from ..._kubeblocks.rules.context_record import (
     check_control_plane,
@@ -36,7 +36,6 @@ from ..._kubeblocks.rules.tokens import check_operator_tokens, check_renewal_per
 from ..._spec.checks import PlannedDatabase, PreflightSpec
 from ..._spec.shared import ClientsSpec, ContextSpec
 from . import versions
-from .all_pods import check_pods, check_sum
 from .cluster import (
     check_absent_crds,
     check_class_copies,
@@ -57,7 +56,7 @@ from .cluster import (
     check_tools,
 )
 from .context_facts import ContextFacts
-from .dependents import check_coordinator, check_dependent, rename_variables
+from .dependents import check_coordinator, check_dependent
 from .expiry import check_cas, check_clocks, check_credentials
 from .failure_domains import assign_domains, check_subnets, check_ties, find_ties
 from .networks import (
@@ -71,6 +70,7 @@ from .networks import (
 )
 from .operator_values import check_operator_values
 from .releases import check_installed_operators, check_releases
+from .scheduling import check_pods, check_sum
 
 
 def run_all_checks(
@@ -152,17 +152,17 @@ def _get_control_plane(contexts: Mapping[str, ContextSpec], facts: Mapping[str, 
 def _check_line(facts: Mapping[str, ContextFacts], spec: PreflightSpec) -> list[Finding]:
     """Check that the requested release series of KubeBlocks has the needed features, and is the installed one."""
     requested = {
-        lines.TLS: any(each.tls for each in spec.databases if not each.etcd),
-        lines.POSTGRESQL: any(each.etcd for each in spec.databases),
-        lines.POD_SETTINGS: changes_members(make_pod_settings(spec)),
-        lines.METRICS: any(each.metrics for each in spec.databases),
-        lines.TAKEOVER: spec.take_over,
+        release_series.TLS: any(each.tls for each in spec.databases if not each.etcd),
+        release_series.POSTGRESQL: any(each.etcd for each in spec.databases),
+        release_series.POD_SETTINGS: changes_members(make_pod_settings(spec)),
+        release_series.METRICS: any(each.metrics for each in spec.databases),
+        release_series.TAKEOVER: spec.take_over,
     }
     features, installed = (
         [*filter(requested.get, requested)],
         {name: each.get("line", "") for name, each in facts.items()},
     )
-    return versions.check_line(lines.find_line(spec.kubeblocks_version), features, installed)
+    return versions.check_line(release_series.find_series(spec.kubeblocks_version), features, installed)
 
 
 def _check_crds(
@@ -258,16 +258,16 @@ def _check_storage_of_databases(
     findings = check_class_copies(context.name, context.storage_classes or {}, foreign)
     for engine, storage_class in dict.fromkeys((each.engine, each.storage_class) for each in placed):
         original = str((context.storage_classes or {}).get(storage_class, storage_class))
-        findings += rename_variables(_check_storage(context.name, facts, original), engine)
+        findings += _check_storage(context.name, facts, original, engine)
     return findings
 
 
-def _check_storage(name: str, facts: ContextFacts, storage_class: str) -> list[Finding]:
+def _check_storage(name: str, facts: ContextFacts, storage_class: str, engine: str) -> list[Finding]:
     """Check that a StorageClass, or the default class if none is named, exists and can create volumes."""
-    findings = check_storage_classes(name, facts["default_classes"], storage_class, facts["storage_classes"])
+    findings = check_storage_classes(name, facts["default_classes"], storage_class, facts["storage_classes"], engine)
     chosen = storage_class or next(iter(facts["default_classes"]), "")
     provisioner = facts["provisioners"].get(chosen)
-    return findings + (check_provisioner(name, chosen, provisioner, facts["drivers"]) if provisioner else [])
+    return findings + (check_provisioner(name, chosen, provisioner, facts["drivers"], engine) if provisioner else [])
 
 
 def _check_all_contexts(

@@ -142,7 +142,7 @@ def check_absent_crds(name: str, crds: Sequence[str]) -> list[Finding]:
 
 
 def check_storage_classes(
-    name: str, defaults: Sequence[str], storage_class: str, available: Sequence[str]
+    name: str, defaults: Sequence[str], storage_class: str, available: Sequence[str], engine: str = "etcd"
 ) -> list[Finding]:
     """Return a finding if the requested StorageClass does not exist, or if there is no single default class.
 
@@ -155,7 +155,8 @@ def check_storage_classes(
                 name,
                 f"StorageClass {storage_class!r} does not exist (existing: {', '.join(available) or 'none'})",
                 "a member's volume would stay Pending",
-                "Correct etcd_storage_class. If it has another name here, set kubeblocks_storage_classes of this host",
+                f"Correct {engine}_storage_class. If it has another name here, "
+                "set kubeblocks_storage_classes of this host",
             )
         ]
     if not storage_class and len(defaults) != 1:
@@ -166,7 +167,7 @@ def check_storage_classes(
                 name,
                 f"{len(defaults)} StorageClasses are marked as default ({listed})",
                 "without exactly one default class, the StorageClass of a member's volume is undefined",
-                "Mark one StorageClass as default, or set etcd_storage_class",
+                f"Mark one StorageClass as default, or set {engine}_storage_class",
                 severity=Severity.FAIL if not defaults else Severity.WARN,
             )
         ]
@@ -383,7 +384,9 @@ _REPLACED_PROVISIONERS = {
 }
 
 
-def check_provisioner(name: str, storage_class: str, provisioner: str, drivers: Sequence[str]) -> list[Finding]:
+def check_provisioner(
+    name: str, storage_class: str, provisioner: str, drivers: Sequence[str], engine: str = "etcd"
+) -> list[Finding]:
     """Return a finding if a StorageClass has no provisioner, or needs a CSI driver that is not in ``drivers``."""
     provisioner = _REPLACED_PROVISIONERS.get(provisioner, provisioner)
     if provisioner == "kubernetes.io/no-provisioner":
@@ -398,7 +401,9 @@ def check_provisioner(name: str, storage_class: str, provisioner: str, drivers: 
         )
     else:
         return []
-    return [Finding("storage.cannot_provision", name, message, impact, "Install the driver, or set etcd_storage_class")]
+    return [
+        Finding("storage.cannot_provision", name, message, impact, f"Install the driver, or set {engine}_storage_class")
+    ]
 
 
 def check_excess_permissions(name: str, operator: Mapping[str, Any] | None) -> list[Finding]:

@@ -7,7 +7,6 @@ The functions are pure.
 from __future__ import annotations
 
 from collections.abc import Collection, Mapping, Sequence
-from dataclasses import replace
 
 from ..._findings.finding import Finding
 from ..._kubeblocks.rules.engine import EngineRules
@@ -52,11 +51,3 @@ def check_coordinator(database: PlannedDatabase, declared: Collection[str], cont
         return []
     message = f"its etcd {database.etcd} is neither in the inventory nor in the control plane"
     return [Finding("postgresql.etcd", key, message, "it could elect no primary", "Correct its etcd, or add that")]
-
-
-def rename_variables(findings: Sequence[Finding], engine: str) -> list[Finding]:
-    """Return these findings with the variables ``etcd_…`` in their remedies renamed for another engine.
-
-    The Ansible role of each engine has the variables that these findings name for etcd.
-    """
-    return [replace(each, remediation=each.remediation.replace("etcd_", f"{engine}_")) for each in findings]

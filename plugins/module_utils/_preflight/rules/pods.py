@@ -64,8 +64,11 @@ def check_pod_refusal(name: str, pods: Mapping[str, Any], *, running: bool) -> l
     if not refusal or (running and "exceeded quota" in refusal):
         return []
     kind = pods.get("kind", "Pods")
-    resources = "control_plane_values.resources" if pods["owner"] == OPERATOR else "etcd_resources"
-    other = {PROXIES: ", or set etcd_proxy_resources", KEEPERS: "", TEMPORARY: ""}.get(kind, f", or set {resources}")
+    engine = pods.get("engine", "etcd")
+    resources = "control_plane_values.resources" if pods["owner"] == OPERATOR else f"{engine}_resources"
+    other = {PROXIES: f", or set {engine}_proxy_resources", KEEPERS: "", TEMPORARY: ""}.get(
+        kind, f", or set {resources}"
+    )
     words = refusal.rpartition("is forbidden: ")[2].rstrip(".")
     remediation = (
         f"Run in this cluster: kubectl label namespace {namespace} --overwrite "

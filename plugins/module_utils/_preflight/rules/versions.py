@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Collection, Mapping
 
 from ..._findings.finding import Finding, Severity
-from ..._kube.lines import Line, is_supported
+from ..._kube.release_series import ReleaseSeries, is_supported
 from ..._kube.versions import parse_minor
 from ..._report import shorten_list
 
@@ -70,20 +70,20 @@ def check_kubeblocks_version(version: str, *, experimental: bool) -> list[Findin
     return [Finding("version.kubeblocks", "inventory", f"KubeBlocks {version} is not supported", impact, remediation)]
 
 
-def check_line(line: Line, features: Collection[str], installed: Mapping[str, str]) -> list[Finding]:
+def check_line(series: ReleaseSeries, features: Collection[str], installed: Mapping[str, str]) -> list[Finding]:
     """Return findings if a release series of KubeBlocks lacks requested features, or a cluster has another series.
 
     ``installed`` maps the name of each cluster to the name of its release series, or to "" if it has none.
     """
     findings: list[Finding] = [
         Finding("version.feature", "inventory", reason, "site could not create it", cure)
-        for reason, cure in line.list_refusals(features)
+        for reason, cure in series.list_refusals(features)
     ]
     for name, other in installed.items():
-        if other not in ("", line.name):
-            message = f"it is set up for KubeBlocks {other}, and this collection does not change that to {line.name}"
+        if other not in ("", series.name):
+            message = f"it is set up for KubeBlocks {other}, and this collection does not change that to {series.name}"
             cure = f"Set kubeblocks_version to a release of {other}, or move the data to other clusters with backup"
-            findings.append(Finding("version.other_line", name, message, "its databases would stop", cure))
+            findings.append(Finding("version.other_series", name, message, "its databases would stop", cure))
     return findings
 
 

@@ -15,7 +15,7 @@ from typing import Any, TypedDict
 
 from ..._findings import commands
 from ..._findings.finding import Finding, Severity, advise
-from ..._kube.lines import REPAIR
+from ..._kube.release_series import REPAIR
 from ..._kubeblocks.rules.cluster_object import ABSENT
 from ..._kubeblocks.rules.database import Database
 from ..._kubeblocks.rules.engine import EngineRules
@@ -304,7 +304,7 @@ def _diagnose_member(status: DatabaseStatus, sample: MemberSample) -> Finding | 
     if sample.get("is_evicted"):
         return report("status.member_evicted", message=f"{pod}: {EVICTED}")
     is_broken = sample["error"] or (status.can_write and not sample["linearizable"])
-    without_repair = status.database.line.lacks.get(REPAIR)
+    without_repair = status.database.series.lacks.get(REPAIR)
     if without_repair and is_broken:
         return report("status.member_broken", message=f"{pod}: {state}", remediation=without_repair)
     if not without_repair and (is_broken or _is_full(sample)):

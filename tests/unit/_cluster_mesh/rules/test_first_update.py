@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import itertools
 
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._cluster_mesh.rules.first_update import (
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._cluster_mesh.rules.helm_values import (
     choose_first_update,
 )
 

@@ -9,7 +9,7 @@ import itertools
 
 import pytest
 
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._cluster_mesh.rules.peers import split_peers
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._cluster_mesh.rules.members import split_peers
 
 MEMBERS = ("one", "two", "two-b")
 ENTRIES = {"one": "1", "two": "2", "two-b": "b", "two.etcd-client.key": "k"}

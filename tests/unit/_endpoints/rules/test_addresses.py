@@ -10,7 +10,7 @@ import pytest
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._endpoints.render import render_formats
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._endpoints.rules.addresses import (
     Address,
-    Member,
+    ReachableMember,
     collect_members,
     find_endpoint_problems,
     find_moved_addresses,
@@ -162,7 +162,9 @@ def test_members_and_their_addresses(name: str) -> None:
     assert collect(*clusters) == expected
 
 
-def make_member(name: str, *times: float | None, leader: bool = False, context: str = A, error: str = "") -> Member:
+def make_member(
+    name: str, *times: float | None, leader: bool = False, context: str = A, error: str = ""
+) -> ReachableMember:
     """Return a member with one node port address for each of ``times``.
 
     A time is the milliseconds from the Ansible host to that address, or None if the address is not reachable.
@@ -248,7 +250,7 @@ def test_reasons_not_to_render() -> None:
 
 
 # Name → members, contexts that are left out, expected problems.
-PROBLEMS: dict[str, tuple[list[Member], list[str], list[str]]] = {
+PROBLEMS: dict[str, tuple[list[ReachableMember], list[str], list[str]]] = {
     "none": ([make_member("a", 1.0)], [], []),
     "unknown members": (
         [],

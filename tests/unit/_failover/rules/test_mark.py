@@ -46,7 +46,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblock
     LOST,
     NO_SPARE,
     SAFE,
-    Member,
+    QuorumMember,
     calculate_quorum,
 )
 
@@ -394,7 +394,7 @@ def test_messages(name: str) -> None:
 
 
 def test_message_of_a_lost_quorum() -> None:
-    members: list[Member] = [{"name": c, "domain": c, "voter": True, "healthy": c != A} for c in THREE]
+    members: list[QuorumMember] = [{"name": c, "domain": c, "voter": True, "healthy": c != A} for c in THREE]
     database = AffectedDatabase("etcd/one", THREE, calculate_quorum(members, {B}).as_dict())
     assert str(*get_refusals(databases=[database])) == (
         "k8s-2: database etcd/one, with members in k8s-2: 1 of 3 members vote: no writes "

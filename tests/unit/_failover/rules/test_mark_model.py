@@ -35,7 +35,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblock
     ContextIdentity,
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.quorum import (
-    Member,
+    QuorumMember,
     calculate_quorum,
 )
 
@@ -142,12 +142,12 @@ def list_layouts(voters: int, learners: int, states: Collection[str], size: int 
     yield from extend(0, voters, learners, size)
 
 
-def make_members(domains: Sequence[Domain]) -> list[Member]:
+def make_members(domains: Sequence[Domain]) -> list[QuorumMember]:
     """Return the member list of a layout, with its domains named d0, d1 and so on.
 
     Only the first learner of a domain is healthy.
     """
-    members: list[Member] = []
+    members: list[QuorumMember] = []
     for index, (voters, healthy, learners, _state) in enumerate(domains):
         domain = f"d{index}"
         members += [{"name": "", "domain": domain, "voter": True, "healthy": n < healthy} for n in range(voters)]

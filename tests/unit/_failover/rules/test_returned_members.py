@@ -18,12 +18,12 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._failover.
     MemberTraces,
     get_member_state,
 )
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.quorum import Member
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.quorum import QuorumMember
 
 B = "k8s-2"
 
 
-def make_member_list(*names: str, by_quorum: bool, healthy: bool = False) -> list[Member]:
+def make_member_list(*names: str, by_quorum: bool, healthy: bool = False) -> list[QuorumMember]:
     """Return a member list in which the named members are voters in k8s-2."""
     return [{"name": name, "domain": B, "voter": True, "healthy": healthy, "by_quorum": by_quorum} for name in names]
 

@@ -34,8 +34,8 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._failover.
     REPORT,
     STATE_UNKNOWN,
     UNLISTED,
-    MemberState,
     ReturningContext,
+    ReturningMember,
     check_unmark,
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._findings.finding import Finding, select_blocking
@@ -55,10 +55,10 @@ B, C = "k8s-2", "k8s-3"
 RECORDED = {"uid": "uid of k8s-2", "server": "https://k8s-2:6443", "ca_hash": "CA of k8s-2"}
 
 
-def make_members(*states: str, database: str = "etcd/one", first: int = 1) -> list[MemberState]:
+def make_members(*states: str, database: str = "etcd/one", first: int = 1) -> list[ReturningMember]:
     """Return one member of a database with three voters for each state, numbered from ``first``."""
     return [
-        MemberState(f"{database} {database.rpartition('/')[2]}-etcd-{number}", database, state, voters=3)
+        ReturningMember(f"{database} {database.rpartition('/')[2]}-etcd-{number}", database, state, voters=3)
         for number, state in enumerate(states, first)
     ]
 
@@ -288,7 +288,7 @@ def test_messages(name: str) -> None:
 
 # Name → returning members in k8s-2 and in k8s-3, number of voters of etcd/one (None: unknown), and for each refusal how
 # many disks the message reports as empty; empty if they are too few to be dangerous together.
-EMPTY_DISKS: dict[str, tuple[list[MemberState], list[MemberState], int | None, list[str]]] = {
+EMPTY_DISKS: dict[str, tuple[list[ReturningMember], list[ReturningMember], int | None, list[str]]] = {
     "one of three": (make_members(EMPTY), make_members(ANSWERS), 3, [""]),
     "two of three": (make_members(EMPTY, EMPTY), [], 3, ["2 of 3", "2 of 3"]),
     "two of three, in two contexts": (make_members(EMPTY), make_members(EMPTY), 3, ["2 of 3", "2 of 3"]),
@@ -328,7 +328,7 @@ OLD_MEMBERS: dict[str, tuple[int, int, int, bool]] = {
 def test_members_that_would_start_with_old_data(name: str) -> None:
     """Check that members with old data are refused if together they would be a quorum of their old etcd."""
     in_b, in_c, replicas, is_refused = OLD_MEMBERS[name]
-    member = MemberState("etcd/one one-etcd-1", "etcd/one", UNLISTED, replicas)
+    member = ReturningMember("etcd/one one-etcd-1", "etcd/one", UNLISTED, replicas)
     other = replace(member, database="etcd/two")
     returning = {B: replace(HEALTHY, members=[other, *in_b * [member]]), C: replace(HEALTHY, members=in_c * [member])}
     findings = check_unmark(returning, orphan_action=REPORT, delete_claims=())

@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.rules.probe import parse_member_view
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.rules.members import parse_member_view
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._health.rules.member_probe import (
     get_context_views,
     merge_member_views,

@@ -28,7 +28,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblock
     LOST,
     NO_SPARE,
     SAFE,
-    Member,
+    QuorumMember,
     calculate_quorum,
     quorum,
 )
@@ -204,12 +204,12 @@ def make_partitions(total: int, parts: int, largest: int | None = None) -> Itera
             yield (first, *rest)
 
 
-def make_members(spread: tuple[int, ...], healthy: tuple[int, ...], learners: int = 0) -> list[Member]:
+def make_members(spread: tuple[int, ...], healthy: tuple[int, ...], learners: int = 0) -> list[QuorumMember]:
     """Return the members of an etcd, with ``learners`` healthy learners in the first failure domain.
 
     ``spread`` has the number of voters in each failure domain, and ``healthy`` how many of them are healthy.
     """
-    voters: list[Member] = [
+    voters: list[QuorumMember] = [
         {"name": f"m{domain}-{number}", "domain": f"d{domain}", "voter": True, "healthy": number < healthy[domain]}
         for domain, count in enumerate(spread)
         for number in range(count)
@@ -291,7 +291,7 @@ def test_names_do_not_matter() -> None:
         new_names = dict(
             zip((f"d{number}" for number in range(5)), rng.sample(["x", "y", "z", "v", "w"], 5), strict=True)
         )
-        renamed: list[Member] = [
+        renamed: list[QuorumMember] = [
             {**member, "name": f"other-{number}", "domain": new_names[member["domain"]]}
             for number, member in enumerate(plain)
         ]

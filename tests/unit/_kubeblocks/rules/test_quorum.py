@@ -8,7 +8,7 @@ from itertools import combinations_with_replacement, product
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.quorum import (
     LOST,
     SAFE,
-    Member,
+    QuorumMember,
     add_coordinator,
     calculate_quorum,
 )
@@ -24,7 +24,7 @@ def has_majority(placement: Sequence[str], lost: Collection[str]) -> bool:
 def test_all_placements() -> None:
     for both, lost in product(product(PLACEMENTS, repeat=2), ([], ["a"], ["a", "b"])):
         own, other = (
-            calculate_quorum([Member(name="", domain=each, voter=True, healthy=True) for each in placement], lost)
+            calculate_quorum([QuorumMember(name="", domain=each, voter=True, healthy=True) for each in placement], lost)
             for placement in both
         )
         state = add_coordinator(own, "store", other)

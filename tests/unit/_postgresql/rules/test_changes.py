@@ -15,8 +15,8 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresq
     make_verifier,
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.changes import (
-    Member,
     Members,
+    ObservedMember,
     choose_earlier_reports,
     find_data_obstacle,
     find_home_obstacle,
@@ -140,7 +140,7 @@ def test_data_of_the_primary_and_of_its_only_replica_stays() -> None:
 
 
 def test_member_that_confirms_commits_has_not_stopped_whatever_its_pod_says() -> None:
-    members = Members({"p": Member("p", report=PRIMARY), "r": Member("r"), "s": Member("s")})
+    members = Members({"p": ObservedMember("p", report=PRIMARY), "r": ObservedMember("r"), "s": ObservedMember("s")})
     assert (is_stopped(members, "r"), is_stopped(members, "s")) == (False, True)
 
 
@@ -148,7 +148,9 @@ def make_members(*states: tuple[Report, int]) -> Members:
     """Return members with volumes of 1 GiB, from pairs of a member's report and its free space in MiB."""
     samples: list[Any] = [{"free": free * 2**20, "capacity": 2**30} for _report, free in states]
     pairs = zip(states, samples, strict=True)
-    return Members({report.pod: Member(report.pod, sample=sample, report=report) for (report, _free), sample in pairs})
+    return Members(
+        {report.pod: ObservedMember(report.pod, sample=sample, report=report) for (report, _free), sample in pairs}
+    )
 
 
 @pytest.mark.parametrize(
@@ -186,7 +188,10 @@ def test_new_volume_for_a_member_that_works(is_read_only: bool, of_primary: int,
 )
 def test_member_that_does_not_answer_may_well_run(state: str, primary: Report | None, cure: str) -> None:
     status = {"containerStatuses": [{"name": "postgresql", "state": {state: {"reason": "CrashLoopBackOff"}}}]}
-    members = {"s": Member("s", {"metadata": {"uid": "1"}, "status": status}), "p": Member("p", report=primary)}
+    members = {
+        "s": ObservedMember("s", {"metadata": {"uid": "1"}, "status": status}),
+        "p": ObservedMember("p", report=primary),
+    }
     assert choose_cure("s", [Members(members)], is_named=False)[0] == cure
 
 
@@ -209,7 +214,7 @@ def test_member_that_is_always_seen_starting(free: list[int], cure: str) -> None
 )
 def test_named_member_that_catches_up(states: list[tuple[str, int]], keeps_volume: bool) -> None:
     reports = [Report("s", lsn=lsn, guard=GuardReport(role, 5)) for role, lsn in states]
-    history = [Members({"s": Member("s", claim={"metadata": {}}, report=each)}) for each in 2 * reports]
+    history = [Members({"s": ObservedMember("s", claim={"metadata": {}}, report=each)}) for each in 2 * reports]
     assert choose_cure("s", history, is_named=True)[0] == ("" if keeps_volume else NEW_VOLUME)
 
 
@@ -224,8 +229,10 @@ def test_named_member_that_catches_up(states: list[tuple[str, int]], keeps_volum
 )
 def test_slow_start_is_not_broken_data(scopes: list[str], is_refused: bool, cure: str) -> None:
     reports = [Report("s", scope, guard=GuardReport("stopped", 5, heard={"p": True})) for scope in scopes]
-    primary = Member("p", report=PRIMARY)
-    history = [Members({"p": primary, "s": Member("s", report=each, is_refused=is_refused)}) for each in reports]
+    primary = ObservedMember("p", report=PRIMARY)
+    history = [
+        Members({"p": primary, "s": ObservedMember("s", report=each, is_refused=is_refused)}) for each in reports
+    ]
     assert choose_cure("s", history, is_named=False)[0] == cure
 
 
@@ -239,7 +246,9 @@ def test_standby_that_is_too_busy_to_answer_keeps_its_data(positions: list[int],
     The position is 0 if the standby's server has not answered in time.
     """
     reports = [Report("s", lsn=lsn, guard=GuardReport("standby", 5, heard={"p": True})) for lsn in positions]
-    history = [Members({"p": Member("p", report=PRIMARY), "s": Member("s", report=each)}) for each in reports]
+    history = [
+        Members({"p": ObservedMember("p", report=PRIMARY), "s": ObservedMember("s", report=each)}) for each in reports
+    ]
     assert choose_cure("s", history, is_named=False)[0] == cure
 
 
@@ -255,18 +264,21 @@ def test_reserves_are_used_once() -> None:
 
 
 def test_new_pods_come_first_and_members_with_a_vote_last() -> None:
-    voter, other = Member("s", report=STOPPED), Member("r", report=Report("r", guard=GuardReport("standby", None)))
+    voter, other = (
+        ObservedMember("s", report=STOPPED),
+        ObservedMember("r", report=Report("r", guard=GuardReport("standby", None))),
+    )
     assert rank_cure(voter, NEW_POD) < rank_cure(other, NEW_COPY) < rank_cure(voter, NEW_COPY)
 
 
-def make_member(report: Report, memory: str, state: str = "running") -> Member:
+def make_member(report: Report, memory: str, state: str = "running") -> ObservedMember:
     """Return a member with this report, whose container has this memory limit and is in this state.
 
     ``state`` is a state of a container in Kubernetes, such as ``running`` or ``waiting``.
     """
     spec = {"containers": [{"name": "postgresql", "resources": {"limits": {"memory": memory}}}]}
     status = {"containerStatuses": [{"name": "postgresql", "state": {state: {"reason": "ContainerCreating"}}}]}
-    return Member(report.pod, {"metadata": {"uid": "1"}, "spec": spec, "status": status}, report=report)
+    return ObservedMember(report.pod, {"metadata": {"uid": "1"}, "spec": spec, "status": status}, report=report)
 
 
 @pytest.mark.parametrize(
@@ -286,7 +298,9 @@ def test_large_buffers_wait_for_both_replicas(of_primary: str, of_last: str, sta
 def test_check_mode_knows_that_a_removed_parameter_needs_a_restart() -> None:
     names = {"huge_pages": "postmaster", "work_mem": "user", "wal_level": "postmaster"}
     running = {name: Setting("a", context, "configuration file", "", False) for name, context in names.items()}
-    member = Member("r", report=replace(REPLICA, settings={"postgresql": {"parameters": names}}), settings=running)
+    member = ObservedMember(
+        "r", report=replace(REPLICA, settings={"postgresql": {"parameters": names}}), settings=running
+    )
     assert predict_reason(member, SETUP) == "a restart for huge_pages"
 
 
@@ -298,7 +312,7 @@ def test_container_of_a_service_mesh_comes_first(own: str, of_sidecar: str) -> N
     states = {"linkerd-proxy": of_sidecar, "postgresql": own}
     statuses = [{"name": name, "state": {state: {"reason": "CrashLoopBackOff"}}} for name, state in states.items()]
     body = {"metadata": {}, "spec": {"containers": [sidecar, container]}, "status": {"containerStatuses": statuses}}
-    member = Member("r", body)
+    member = ObservedMember("r", body)
     members = Members({"r": member})
     assert member.image == "spilo" and not member.is_too_small(SETUP)
     assert find_reason(member, members, SETUP, "present") == ""
@@ -339,7 +353,7 @@ def test_wrong_password(other: str) -> None:
 
 def test_obstacles_on_the_way_home() -> None:
     def find(pod: str, *reports: Report, is_cordoned: bool = False, is_moved_away: bool = False) -> str:
-        members = Members({each.pod: Member(each.pod, report=each) for each in reports})
+        members = Members({each.pod: ObservedMember(each.pod, report=each) for each in reports})
         return find_home_obstacle(members, pod, is_cordoned=is_cordoned, is_moved_away=is_moved_away)
 
     assert find("r", *SAFE.values()) == ""

@@ -23,7 +23,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblock
     check_format,
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.quorum import (
-    Member,
+    QuorumMember,
     calculate_quorum,
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.checks import (
@@ -87,7 +87,7 @@ def test_etcd(case: str) -> None:
         componentSpecs=[{"name": "etcd", "replicas": len(contexts), "tls": True, **more}],
     )
     state = calculate_quorum(
-        [Member(name=each, domain=each, voter=True, healthy=each in healthy) for each in contexts], ()
+        [QuorumMember(name=each, domain=each, voter=True, healthy=each in healthy) for each in contexts], ()
     )
     assert [expected in each.message for each in check_etcd("etcd/etcd", cluster, state, "abc")] == (
         [True] if expected else []

@@ -6,7 +6,10 @@ from collections.abc import Sequence
 
 import pytest
 
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.changes import Member, Members
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.changes import (
+    Members,
+    ObservedMember,
+)
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.fence import (
     find_obstacle,
     list_replaced,
@@ -30,7 +33,7 @@ def make_members(leader: str = "db-0", confirming: Sequence[str] = ("db-1",), *,
     """
     guard = GuardReport("primary" if leader == "db-0" else "standby", 1, is_alone=is_alone)
     report = Report("db-0", is_primary=leader == "db-0", leader=leader, confirming=confirming, guard=guard)
-    return Members({"db-0": Member("db-0", report=report)})
+    return Members({"db-0": ObservedMember("db-0", report=report)})
 
 
 @pytest.mark.parametrize(

@@ -18,7 +18,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._findings.
     join_findings,
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.certificates import create_ca
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.lines import OLDER
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.release_series import OLDER
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.authority import create_authority
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.cluster_object import ABSENT
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.database import Database
@@ -229,7 +229,7 @@ def test_later_warning_changes_the_verdict(before: str, after: str) -> None:
 
 def test_repair_is_not_advised_where_it_is_refused() -> None:
     status, states = make([{}, CRASH, {}])
-    (line,) = list_actions([replace(status, database=replace(DATABASE, line=OLDER))], states)
+    (line,) = list_actions([replace(status, database=replace(DATABASE, series=OLDER))], states)
     assert "CrashLoopBackOff. See 'Without repair'" in str(line)
 
 

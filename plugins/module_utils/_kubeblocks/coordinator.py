@@ -9,7 +9,7 @@ from collections.abc import Callable
 from .credentials import Credentials
 
 
-class Store(ABC):
+class Coordinator(ABC):
     """Manage the users of a coordinator.
 
     The argument ``admin`` is the user who makes a change, or None if the coordinator has no authentication. All methods
@@ -33,4 +33,6 @@ class Store(ABC):
         """Delete a user of the coordinator and the keys with this prefix. It is no error if they do not exist."""
 
 
-OpenStore = Callable[[str], "Store | None"]  # namespace/name → that coordinator, or None if it does not exist
+OpenCoordinator = Callable[
+    [str], "Coordinator | None"
+]  # namespace/name → that coordinator, or None if it does not exist

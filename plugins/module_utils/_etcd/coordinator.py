@@ -9,9 +9,9 @@ from dataclasses import dataclass
 
 from .._kube.client import Client
 from .._kube.errors import ApiError, ModuleError
+from .._kubeblocks.coordinator import Coordinator
 from .._kubeblocks.credentials import Credentials
 from .._kubeblocks.rules.database import Database
-from .._kubeblocks.store import Store
 from .member_pods import find_member_pods
 from .rules.etcdctl import find_reason, parse_output, suggest_cure
 
@@ -26,7 +26,7 @@ tolerate() {
 
 
 @dataclass(frozen=True)
-class EtcdStore(Store):
+class EtcdCoordinator(Coordinator):
     """Add, change and delete the users of a coordinator, with etcdctl in the Pod of any member that works.
 
     ``admin`` is None if etcd has no authentication. All methods raise ModuleError if they succeed in no member.

@@ -22,7 +22,7 @@ ETCD_SETTINGS, POD_SETTINGS = "another version or other settings of etcd", "sett
 
 
 @dataclass(frozen=True, eq=False)
-class Line:
+class ReleaseSeries:
     """Describe one release series of KubeBlocks, such as 0.9, by how it differs from 1.0."""
 
     name: str
@@ -64,12 +64,12 @@ class Line:
             raise ModuleError("\n".join(f"{subject}: {reason}. {cure}." for reason, cure in refusals))
 
 
-CURRENT = Line(
+CURRENT = ReleaseSeries(
     "1.0",
     {"etcd_chart_version": "1.0.2", "etcd_definition": "etcd-3", "operator_values": {}, "images": []},
     {"http": 3501, "streaming": 3502},
 )
-OLDER = Line(
+OLDER = ReleaseSeries(
     "0.9",
     {
         "etcd_chart_version": "0.9.0",
@@ -108,7 +108,7 @@ OLDER = Line(
         TAKEOVER: "The members go on without one. Copy their data to a new etcd with etcdctl",
     },
 )
-LINES = (CURRENT, OLDER)
+ALL_SERIES = (CURRENT, OLDER)
 
 
 def is_supported(version: str) -> bool:
@@ -116,7 +116,7 @@ def is_supported(version: str) -> bool:
     return version == "0.9.0" or (parse_minor(version) == parse_minor(CURRENT.name) and is_full_version(version))
 
 
-def find_line(version: str) -> Line:
+def find_series(version: str) -> ReleaseSeries:
     """Return the release series of a version of KubeBlocks.
 
     Every version outside 0.9 counts as 1.0. preflight refuses the versions that are not supported.
@@ -124,6 +124,6 @@ def find_line(version: str) -> Line:
     return OLDER if parse_minor(version) == parse_minor(OLDER.name) else CURRENT
 
 
-def get_cluster_line(cluster: Mapping[str, Any]) -> Line:
+def get_cluster_series(cluster: Mapping[str, Any]) -> ReleaseSeries:
     """Return the release series that the ``apiVersion`` of a Cluster belongs to, or 1.0 if it is unknown."""
-    return next((line for line in LINES if line.get_api(APPS) == cluster.get("apiVersion")), CURRENT)
+    return next((line for line in ALL_SERIES if line.get_api(APPS) == cluster.get("apiVersion")), CURRENT)
