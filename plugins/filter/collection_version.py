@@ -20,7 +20,8 @@ def collection_version(name: str) -> str:
         folder = Path(import_module(f"ansible_collections.{name}").__path__[0])
     except ImportError:
         return ""
-    manifest, source = folder / "MANIFEST.json", folder / "galaxy.yml"
+    manifest = folder / "MANIFEST.json"
+    source = folder / "galaxy.yml"
     if manifest.exists():
         return str(json.loads(manifest.read_text())["collection_info"]["version"])
     return str((yaml.safe_load(source.read_text()) or {}).get("version") or "") if source.exists() else ""

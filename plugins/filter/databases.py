@@ -52,8 +52,9 @@ def databases(declared: Mapping[str, Mapping[str, Any]], *, with_users: bool = F
         {**each, "etcd": _find_etcd(etcds, each.get("etcd") or declared["postgresql"]["etcd"])}
         for each in _list_entries("postgresql", declared["postgresql"])
     ]
-    for entry in () if with_users else dependents:
-        entry.pop("users", None)
+    if not with_users:
+        for entry in dependents:
+            entry.pop("users", None)
     counts = Counter(each["key"] for each in [*etcds, *dependents])
     if doubles := [key for key, count in counts.items() if count > 1]:
         raise AnsibleFilterError(f"The inventory has {', '.join(doubles)} twice. Give each database a name of its own.")
@@ -62,7 +63,8 @@ def databases(declared: Mapping[str, Mapping[str, Any]], *, with_users: bool = F
 
 def _check_entries(engine: str, entries: object) -> list[str]:
     """Return a message for each mistake in the variable ``ENGINE_clusters``: a wrong shape or unknown keys."""
-    variable, known = f"{engine}_clusters", ", ".join(sorted(KEYS[engine]))
+    variable = f"{engine}_clusters"
+    known = ", ".join(sorted(KEYS[engine]))
     if not isinstance(entries, list) or not all(isinstance(each, Mapping) and each.get("name") for each in entries):
         return [f"{variable} must be a list of entries with a name, such as [{{name: orders}}]."]
     return [

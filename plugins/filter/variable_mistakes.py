@@ -60,7 +60,8 @@ def variable_mistakes(hostvars: Mapping[str, Any], hosts: Sequence[str], *, stri
     known one is a mistake too, and the values in the inventory are checked as well as those of the command line. A name
     is left alone if ``kubeblocks_accept`` has ``inventory.variable=NAME``. Accepted ids are checked too.
     """
-    known, given = read_options(), load_extra_vars(DataLoader())
+    known = read_options()
+    given = load_extra_vars(DataLoader())
     names: set[str] = set()
     accepted: list[str] = []
     mistakes: list[str] = []

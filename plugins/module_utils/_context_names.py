@@ -59,7 +59,8 @@ def choose_names(contexts: Sequence[ContextSpec], recorded: Mapping[str, str]) -
     requests = {context.name: context.operator_name or "" for context in contexts}
     names = {}
     for context in contexts:
-        host, name = context.name, claims[context.name]
+        host = context.name
+        name = claims[context.name]
         # Two kubeconfigs may use one name for different clusters. Then a request decides which of them was recorded.
         is_taken = any(
             claims[other] == name and (requests[other] == name or requests[host]) for other in claims if other != host

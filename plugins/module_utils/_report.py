@@ -100,6 +100,7 @@ def hide_secrets(value: Any, values: Any = None) -> Any:
     the keys of a dictionary. Strings in ``values`` with fewer than six characters are ignored.
     """
     if isinstance(value, str):
+        value = str(value)  # Ansible cannot return the member of an enum
         for text in sorted(_list_strings(values), key=len, reverse=True):
             value = value.replace(text, "*** hidden ***")
         return _SECRET_PATTERN.sub("*** hidden ***", value)
@@ -115,7 +116,8 @@ def _list_strings(values: Any) -> Iterator[str]:
     if isinstance(values, str) and len(values) >= MIN_SECRET:
         yield values
     elif isinstance(values, (dict, list, set)):
-        for entry in values.values() if isinstance(values, dict) else values.copy():  # other threads may add some
+        entries = values.values() if isinstance(values, dict) else values.copy()  # other threads may add some
+        for entry in entries:
             yield from _list_strings(entry)
 
 

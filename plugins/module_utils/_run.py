@@ -148,7 +148,8 @@ def get_author() -> str:
 
     After sudo or su, the person is the one who has logged in.
     """
-    user, person = get_user(), os.environ.get("SUDO_USER")
+    user = get_user()
+    person = os.environ.get("SUDO_USER")
     with suppress(OSError):
         person = person or os.getlogin()
     return f"{user if person in (None, user) else f'{person} (as {user})'} on {socket.gethostname()}"

@@ -42,7 +42,8 @@ def hold_lock(module: Module, client: Client, namespace: str, releases: list[str
     if WRITE_CHECKS:
         yield
         return
-    run_id, accept = module.spec.run_id or str(get_run_id()), module.spec.accept
+    run_id = module.spec.run_id or str(get_run_id())
+    accept = module.spec.accept
 
     def find_interrupted() -> set[str]:
         now = datetime.datetime.now(datetime.UTC)

@@ -64,7 +64,8 @@ def run(module: Module[ClientCertificatesSpec]) -> dict[str, Any]:
     Cluster does not exist or has no TLS. If the Cluster cannot be read, there is only a warning, and the files stay as
     they are. Raises ModuleError if a file cannot be written.
     """
-    spec, contexts = module.spec, Contexts(module.spec)
+    spec = module.spec
+    contexts = Contexts(module.spec)
     control = contexts.client(contexts.control)
     try:
         cluster = control.get(cluster_path(spec.namespace, spec.name))
@@ -75,8 +76,9 @@ def run(module: Module[ClientCertificatesSpec]) -> dict[str, Any]:
     paths = {Path(spec.directory, name): text for name, text in texts.items()}
     try:
         outdated = [path for path, text in paths.items() if not _is_written(path, text)]
-        for path in outdated if not module.check_mode else ():
-            _write(path, paths[path])
+        if not module.check_mode:
+            for path in outdated:
+                _write(path, paths[path])
     except OSError as problem:
         raise ModuleError(f"cannot write to {spec.directory}: {problem.strerror}. Choose another one.") from problem
     return {"changed": bool(outdated), "files": [*map(str, paths)]}

@@ -74,7 +74,9 @@ def run(module: Module[TakeoverSpec]) -> dict[str, Any]:
     reason for each database that the operator still does not manage. Raises ModuleError if the database of the options
     ``namespace`` and ``name`` has such a problem. Other databases only cause a warning.
     """
-    spec, contexts, control = module.spec, Contexts(module.spec), module.client()
+    spec = module.spec
+    contexts = Contexts(module.spec)
+    control = module.client()
     clients = {context: contexts.client(context) for context in contexts.data}
     objects = list_objects(clients)
     created, problems = create_clusters(module, control, clients, objects)

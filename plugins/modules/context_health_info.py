@@ -112,7 +112,7 @@ def _make_result(health: HealthReport) -> dict[str, Any]:
 
     The table has the verdicts, and then the quorum of each database without each of its data planes that is not alive.
     """
-    suspects = [context for context, verdict in health.verdicts.items() if verdict.verdict != rules.ALIVE]
+    suspects = [context for context, verdict in health.verdicts.items() if verdict.verdict != rules.Health.ALIVE]
     quorums = {key: _calculate_quorums(health, key) for key, members in health.members.items() if members}
     lines = [
         f"{key} without {context}: {quorums[key][context]['message']}"

@@ -83,7 +83,8 @@ def run(module: Module[IdentitySpec]) -> dict[str, Any]:
     The result has only the key ``identity``, which RETURN describes. Raises ModuleError if the option ``expected_uid``
     is set and the cluster has another identity.
     """
-    identity, expected_uid = describe_identity(module), module.spec.expected_uid
+    identity = describe_identity(module)
+    expected_uid = module.spec.expected_uid
     if expected_uid not in ("", identity["uid"]):
         raise make_other_cluster_error(identity["context"], "write", expected_uid, identity["uid"])
     return {"identity": identity}

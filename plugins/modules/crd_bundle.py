@@ -75,7 +75,8 @@ def run(module: Module[CrdSpec]) -> dict[str, Any]:
     with an entry for each CRD, and after a change also ``changed`` and ``diff``. Raises ModuleError if the source
     cannot be read.
     """
-    client, source = module.client(at_least=_APPLY_TIMEOUT), module.spec.source
+    client = module.client(at_least=_APPLY_TIMEOUT)
+    source = module.spec.source
     recorded = read_crd_record(client, module.spec.namespace)
     live = {
         item["metadata"]["name"]: item["metadata"]["generation"] for item in client.list(_CRDS_PATH, metadata_only=True)

@@ -76,7 +76,8 @@ def run(module: Module[SwitchoverSpec]) -> dict[str, Any]:
     ``previous_leader``, and ``leader_context``. Raises ModuleError if ``avoid`` has an unknown context, if there is no
     leader, or if the leader must move and no suitable member can lead.
     """
-    spec, client = module.spec, module.client()
+    spec = module.spec
+    client = module.client()
     contexts = Contexts(spec)
     unknown = [name for name in spec.avoid if name not in contexts]
     if unknown:
@@ -99,7 +100,8 @@ def run(module: Module[SwitchoverSpec]) -> dict[str, Any]:
     choice = move.choose()
     if choice.leader is None or choice.problem:
         raise ModuleError(f"{database.key}: cannot move the leader: {choice.problem}. Nothing was changed.")
-    before, after = choice.leader, choice.target or choice.leader
+    before = choice.leader
+    after = choice.target or choice.leader
     if choice.target and not module.check_mode:
         with hold_lock(module, client, spec.operator_namespace, []):  # another run may be moving it away
             after = move.apply(choice).leader or before

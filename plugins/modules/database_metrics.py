@@ -102,7 +102,9 @@ def run(module: Module[MetricsSpec]) -> dict[str, Any]:
     planes that lack the CRDs of the Prometheus Operator. Raises ModuleError if an object belongs to somebody else, or
     if an exporter does not start.
     """
-    spec, control, clients = module.spec, module.client(), connect_unmarked(module)
+    spec = module.spec
+    control = module.client()
+    clients = connect_unmarked(module)
     if spec.enabled:
         control.series.require(control.context, release_series.METRICS)
     clusters = {key: each for key, each in list_clusters(control).items() if key in spec.databases}
@@ -113,7 +115,8 @@ def run(module: Module[MetricsSpec]) -> dict[str, Any]:
     of_operator = [*monitors, rule_object]
     lacking = [name for name, client in clients.items() if not _has_operator(client, of_operator)]
     exporters = {name: _list_exporters(name, clusters, spec.image) for name in clients}
-    plan, steps = _plan_writes if spec.enabled else _plan_removals, Writes()
+    plan = _plan_writes if spec.enabled else _plan_removals
+    steps = Writes()
     for name, client in clients.items():
         bodies = _list_policies(name, clusters, spec.prometheus_namespace) + exporters[name]
         steps += [(client, step) for step in plan(client, bodies + ([] if name in lacking else of_operator))]
@@ -121,9 +124,10 @@ def run(module: Module[MetricsSpec]) -> dict[str, Any]:
         steps += [(control, step) for step in plan(control, [rule_object])]
     if not module.check_mode:
         write_steps(steps)
-        for name, bodies in exporters.items() if spec.enabled else ():
-            for body in bodies:
-                await_deployment(clients[name], body, spec.wait_timeout, module.display)
+        if spec.enabled:
+            for name, bodies in exporters.items():
+                for body in bodies:
+                    await_deployment(clients[name], body, spec.wait_timeout, module.display)
     files = {"rules": rules, "scrape": prometheus.make_scrape_configs(_SOURCES, spec.namespaces)}
     return summarize_steps([step for _client, step in steps]) | {"files": files, "without_operator": lacking}
 
@@ -134,7 +138,8 @@ def _read_overdue_times(module: Module[MetricsSpec], clients: Mapping[str, Clien
     The times are in seconds since the epoch, or 0 without such a certificate. All databases in the option
     ``namespaces`` count, so that a run for one of them keeps the alerts of the others.
     """
-    control, contexts = module.client(), Contexts(module.spec)
+    control = module.client()
+    contexts = Contexts(module.spec)
     databases = [each for each in list_databases(control).supported if each.namespace in module.spec.namespaces]
     times = {each.key: read_expiry(control, each).get("overdue", 0) for each in databases}
     meshed = [client for client in (control, *clients.values()) if contexts[client.context].mesh]

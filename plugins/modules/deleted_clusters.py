@@ -90,7 +90,8 @@ def run(module: Module[DeletedClustersSpec]) -> dict[str, Any]:
     the orphans of each context in words. Raises ApiError if an object cannot be deleted, and ModuleError if a data
     plane does not respond while the Cluster of the options does not exist yet.
     """
-    contexts, control = Contexts(module.spec), module.client()
+    contexts = Contexts(module.spec)
+    control = module.client()
     # Before the first installation, KubeBlocks' CRDs are missing.
     if control.get(CLUSTERS) is None or read_unavailable_contexts(control, module.spec.operator_namespace):
         return {"changed": False, "deleted": {}}
@@ -133,7 +134,8 @@ def _read_remains(module: Module[DeletedClustersSpec], contexts: Contexts) -> di
     The result is empty if a data plane does not respond. If the Cluster of the options does not exist then, ModuleError
     is raised instead, because a new database could use what an earlier one of that name has left.
     """
-    spec, control = module.spec, module.client()
+    spec = module.spec
+    control = module.client()
     key = spec.key
     workload = f"{key}-etcd"
     # Each deleted Cluster leaves Services. Usually there are none, and one request to each data plane is enough.

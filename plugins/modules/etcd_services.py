@@ -102,7 +102,8 @@ def run(module: Module[ServicesSpec]) -> dict[str, Any]:
     a PodDisruptionBudget if the data plane has several members. Returns ``changed`` and ``objects``. Raises ModuleError
     if the exposure is refused, or if a load balancer gets no address in time.
     """
-    spec, client = module.spec, module.client()
+    spec = module.spec
+    client = module.client()
     database, is_secure = read_database(spec)
     exposure = make_exposure(spec, several=len(database.members_in(client.context)) > 1, has_tls=is_secure)
     desired = rules.make_client_services(database, client.context, exposure)
@@ -159,8 +160,11 @@ def _plan_peer_changes(module: Module[ServicesSpec], client: Client, database: D
     only opened if that risk is accepted. Otherwise there is a warning, and a port that this collection has opened is
     closed.
     """
-    changes, spec = [], module.spec
-    for body in list_peer_services(client, database, rules.PEER_PORT) if database.series.keeps_ports else ():
+    if not database.series.keeps_ports:
+        return []
+    changes = []
+    spec = module.spec
+    for body in list_peer_services(client, database, rules.PEER_PORT):
         has_load_balancer = body["spec"].get("type") == "LoadBalancer"
         addresses = get_load_balancer_addresses(body)
         should_open = (

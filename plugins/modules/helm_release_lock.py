@@ -97,7 +97,8 @@ def run(module: Module[ReleaseLockSpec]) -> dict[str, Any]:
     ``outdated`` lists the releases that may differ from the option ``charts``, if that is set. Raises ModuleError if
     another run has the Lease, or if another Helm has left a release pending.
     """
-    client, namespace = module.client(), module.spec.namespace
+    client = module.client()
+    namespace = module.spec.namespace
     run_id = module.spec.run_id or str(get_run_id())
     if module.spec.state != "locked":
         if not module.check_mode:
@@ -146,7 +147,8 @@ def _lock(
     """
     if not module.check_mode:
         wait_for_helm(module, client, releases)
-    accept, now = module.spec.accept, datetime.datetime.now(datetime.UTC)
+    accept = module.spec.accept
+    now = datetime.datetime.now(datetime.UTC)
     interrupted = find_interrupted_releases(read_lease(client, namespace), now, run_id, accept)
     records = {record["name"]: record for record in list_releases(client, namespace)}
     pending = [

@@ -79,7 +79,8 @@ def run(module: Module[LostControlPlaneSpec]) -> dict[str, Any]:
     Returns ``changed``, and these data planes as ``detached``. Raises ModuleError before any change if a data plane
     does not respond, if ``uid`` does not fit, or if the takeover could not be finished afterwards.
     """
-    spec, contexts = module.spec, Contexts(module.spec)
+    spec = module.spec
+    contexts = Contexts(module.spec)
     clients = {context: contexts.client(context) for context in contexts.data}
     namespace = f"/api/v1/namespaces/{spec.operator_namespace}"
     named, errors = query_all(clients, lambda name: get_control_plane_uid(clients[name].get(namespace)), _SECONDS)
@@ -94,8 +95,9 @@ def run(module: Module[LostControlPlaneSpec]) -> dict[str, Any]:
     if problems:
         lines = "\n".join(f"  {line}" for line in problems)
         raise ModuleError(f"cannot replace the control plane, and nothing was changed:\n{lines}")
-    for context in detached if not module.check_mode else ():
-        _detach(clients[context], namespace, spec)
+    if not module.check_mode:
+        for context in detached:
+            _detach(clients[context], namespace, spec)
     return {"changed": bool(detached), "detached": detached}
 
 

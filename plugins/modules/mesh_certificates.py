@@ -191,7 +191,8 @@ def _read_or_create_ca(module: Module[MeshCertificatesSpec], client: Client) -> 
     If the control plane has no CA, it gets that of the data planes, or else a new one. Check mode only plans that
     change. Raises ModuleError if the CA cannot sign.
     """
-    namespace, control_plane = module.spec.namespace, _make_control_plane_client(module)
+    namespace = module.spec.namespace
+    control_plane = _make_control_plane_client(module)
     existing = read_secret(control_plane, namespace, CA_SECRET)
     others = {} if existing else _read_cas(module, client)
     # Another host of this run may have created it meanwhile, and copied it to its own cluster.
@@ -235,7 +236,8 @@ def make_certificate_specs(spec: MeshCertificatesSpec) -> list[CertificateSpec]:
     They are the certificates ``server``, ``admin``, ``remote`` and ``local``. Cilium's etcd grants permissions by their
     common names.
     """
-    prefix, cluster = "clustermesh-apiserver", spec.cluster
+    prefix = "clustermesh-apiserver"
+    cluster = spec.cluster
     names = [f"{prefix}.cilium.io", "*.mesh.cilium.io", f"{prefix}.{spec.namespace}.svc", "127.0.0.1", "::1"]
     return [
         CertificateSpec(f"{prefix}-server-cert", f"{prefix}.cilium.io", [*names, *spec.server_names]),

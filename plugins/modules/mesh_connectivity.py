@@ -144,7 +144,8 @@ def run(module: Module[ConnectivitySpec]) -> dict[str, Any]:
     ``checks``, ``marked``, ``table`` and ``junit``. Raises ModuleError with every failed test and its reason, or if
     fewer than two clusters can be tested.
     """
-    spec, control_plane = module.spec, module.client()
+    spec = module.spec
+    control_plane = module.client()
     contexts = Contexts(spec, by="name")
     members, marked = get_mesh_members(contexts, control_plane, spec.operator_namespace)
     if len(members) < _MIN_CLUSTERS:
@@ -200,7 +201,8 @@ def _start_pod(
     All clusters get the same Services: one with the Pods of all clusters, and one for the Pod of each cluster.
     ``name_format`` makes their names from a suffix. They are deleted with the Pod when ``stack`` is closed.
     """
-    client, namespace = site.client, spec.operator_namespace
+    client = site.client
+    namespace = spec.operator_namespace
     require_cluster_uid(client, site.uid, "create a Pod that tests the mesh")
     command = ("python3", "-c", RUN_PROGRAM, "serve", site.cluster)
     probe = ProbePod(namespace, spec.image, command, {"PROGRAM": get_program()}, site.pod_settings)
@@ -226,7 +228,8 @@ def _make_service(namespace: str, name: str, pod: Mapping[str, Any], *, selects:
 
     So a Service can exist in every cluster and have a Pod behind it in only one, like those of KubeBlocks in a mesh.
     """
-    job, label = pod["metadata"]["ownerReferences"][0], pod["metadata"]["labels"][PROBE_LABEL]
+    job = pod["metadata"]["ownerReferences"][0]
+    label = pod["metadata"]["labels"][PROBE_LABEL]
     owner = {key: job[key] for key in ("apiVersion", "kind", "name", "uid")}
     metadata = {
         "namespace": namespace,
@@ -246,7 +249,8 @@ def _make_result(
     module: Module[ConnectivitySpec], results: Sequence[mesh_checks.Result], marked: Sequence[str]
 ) -> dict[str, Any]:
     """Display the test results and return the result of the module, or raise ModuleError with it if a test failed."""
-    lines, failures = mesh_checks.format_results(results), mesh_checks.list_failures(results)
+    lines = mesh_checks.format_results(results)
+    failures = mesh_checks.list_failures(results)
     module.display(*lines)
     result = {
         "healthy": not failures,

@@ -102,7 +102,6 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblock
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.network import MeshPeersSpec
 
-DISCONNECTED = "disconnected"
 CONNECTED = "connected"
 # This Secret has each entry that was removed from a peer list, under the key "<name of the list>.<key of the entry>".
 KEPT_SECRET = "kubeblocks-multicluster-peers"  # noqa: S105 - the name of a Secret
@@ -153,12 +152,14 @@ def run(module: Module[MeshPeersSpec]) -> dict[str, Any]:
     ``returned``, or have an ``outdated`` Helm release. Raises ModuleError with every cluster that failed, after all
     others were updated.
     """
-    spec, control_plane = module.spec, module.client()
+    spec = module.spec
+    control_plane = module.client()
     contexts = Contexts(spec, by="name")
     members, _marked = get_mesh_members(contexts, control_plane, spec.operator_namespace)
     names = {name: config.cluster for name, entry in contexts.items() if (config := make_mesh_config(entry)).id}
     assume_dead = spec.assume_dead if module.check_mode else ()
-    is_connecting, aside = spec.state == CONNECTED, list[str]()
+    is_connecting = spec.state == CONNECTED
+    aside = list[str]()
     if is_connecting:
         # This comes before the clusters are connected again, or these members would respond to clients with old data.
         clients = Contexts(spec).clients()

@@ -222,7 +222,8 @@ def _query_clusters(spec: MeshPlanSpec, contexts: Contexts) -> tuple[ClusterFact
     A marked cluster is only queried if it has returned, and is left out if that fails. Nothing is written there, but
     the other clusters need its addresses.
     """
-    control_plane, members = contexts.client(contexts.control), list_mesh_contexts(contexts)
+    control_plane = contexts.client(contexts.control)
+    members = list_mesh_contexts(contexts)
     unavailable = read_unavailable_contexts(control_plane, spec.operator_namespace)
     marked = [name for name, entry in contexts.items() if entry.context in unavailable]
     disconnected, returned = find_disconnected(control_plane, spec.operator_namespace, contexts, members)

@@ -110,7 +110,8 @@ def run(module: Module[MetallbSpec]) -> dict[str, Any]:
     of the controller and the speakers, and the use of the ``pools``. Raises ModuleError if an object belongs to
     somebody else, if an address in use would leave the pool, or if MetalLB does not accept the configuration in time.
     """
-    spec, client = module.spec, module.client()
+    spec = module.spec
+    client = module.client()
     desired = make_objects(spec)
     observed = [client.get(object_path(body)) for body in desired]
     require_own_objects(client.context, observed)
@@ -220,7 +221,8 @@ def _wait_until_valid(module: Module[MetallbSpec], client: Client, before: Mappi
     The list is empty before MetalLB 0.15.3, which reports no states. ``before`` has the times of the last checks before
     this run wrote anything, whose results are out of date. Raises ModuleError after the timeout.
     """
-    began, timeout = time.monotonic(), module.spec.wait_timeout
+    began = time.monotonic()
+    timeout = module.spec.wait_timeout
     path = f"/apis/{V1}/namespaces/{module.spec.namespace}/configurationstates"
     states: list[dict[str, str]] = []
 
@@ -259,7 +261,8 @@ def _parse_state(item: Mapping[str, Any]) -> dict[str, str]:
 
     The time has the key ``at``. The ``error`` is empty or begins with a colon, so that it can follow the result.
     """
-    status, labels = item.get("status", {}), item["metadata"].get("labels", {})
+    status = item.get("status", {})
+    labels = item["metadata"].get("labels", {})
     error = status.get("errorSummary") or ""
     return {
         "name": item["metadata"]["name"],

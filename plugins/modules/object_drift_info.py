@@ -82,7 +82,8 @@ def run(module: Module[DriftSpec]) -> dict[str, Any]:
     words, and with ``contexts`` the ``identity`` of the cluster. Raises ModuleError for a kind that is not supported,
     and if an existing binding has another ``roleRef``, which cannot be changed.
     """
-    client, definitions = module.client(), module.spec.definitions
+    client = module.client()
+    definitions = module.spec.definitions
     identity = describe_identity(module) if module.spec.contexts else {}
     if module.spec.name_control_plane and (uid := identity.get("control_plane_uid")):
         definitions = [_name_control_plane(body, module.spec.operator_namespace, uid) for body in definitions]
@@ -120,7 +121,9 @@ def _binds_another_role(change: Change) -> bool:
 
 def _describe_immutable(context: str, body: dict[str, Any]) -> str:
     """Return the error message for a binding whose ``roleRef`` would have to change, with a command to delete it."""
-    kind, name, role = body["kind"], body["metadata"]["name"], body["roleRef"]["name"]
+    kind = body["kind"]
+    name = body["metadata"]["name"]
+    role = body["roleRef"]["name"]
     return (
         f"{context}: cannot apply {kind} {name}: its roleRef is not {role}, and Kubernetes does not allow changes "
         f"to a roleRef. Find out who created it, then delete it: kubectl --context {context} delete {kind.lower()} "

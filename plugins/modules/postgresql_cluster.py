@@ -116,7 +116,8 @@ def run(module: Module[PostgresqlSpec]) -> dict[str, Any]:
     that names neither a backup nor a time only displays the times that can be reached. RETURN describes the result.
     Raises ModuleError if the request is refused, or if the database does not work in time.
     """
-    spec, control = module.spec, module.client()
+    spec = module.spec
+    control = module.client()
     remember_secrets(user["password"] for user in spec.users if user["password"])
     control.series.require(spec.key, release_series.POSTGRESQL)
     observed = control.get(cluster_path(spec.namespace, spec.name))
@@ -145,8 +146,10 @@ def _create(module: Module[PostgresqlSpec], lock: Callable[[], object], opener: 
     Returns the result of the module. ``lock`` takes the Lease for the rest of the task, and ``opener`` opens the
     coordinator.
     """
-    spec, control = module.spec, module.client()
-    path, restore = cluster_path(spec.namespace, spec.name), spec.restore
+    spec = module.spec
+    control = module.client()
+    path = cluster_path(spec.namespace, spec.name)
+    restore = spec.restore
     etcd, state = _read_etcd(module, control)
     if module.check_mode and etcd is None and not restore:  # a real run would have created the etcd by now
         refuse(module, check_request(module, make_setup(spec, None, ())), "create")

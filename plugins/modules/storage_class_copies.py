@@ -72,10 +72,11 @@ def run(module: Module[StorageClassesSpec]) -> dict[str, Any]:
     planned = [Change(client.get(f"{_PATH}/{name}"), _make_copy(client, name, original)) for name, original in pairs]
     require_own_objects(client.context, [each.observed for each in planned])
     changes = [each for each in planned if not each.observed or _reduce(each.observed) != _reduce(each.desired)]
-    for change in () if module.check_mode else changes:
-        if change.observed:  # most fields of a StorageClass cannot be changed
-            client.delete(object_path(change.desired), uid=change.observed["metadata"]["uid"])
-        client.apply(object_path(change.desired), change.desired)
+    if not module.check_mode:
+        for change in changes:
+            if change.observed:  # most fields of a StorageClass cannot be changed
+                client.delete(object_path(change.desired), uid=change.observed["metadata"]["uid"])
+            client.apply(object_path(change.desired), change.desired)
     return summarize_steps(changes)
 
 

@@ -86,7 +86,8 @@ def run(module: Module[UninstallSpec]) -> dict[str, Any]:
     by context, and as ``left`` the hosts that need another run. A cluster that does not respond only causes a warning.
     Raises ModuleError if the request is refused, or if something cannot be deleted in a cluster that responds.
     """
-    spec, path = module.spec, Path(module.spec.record)
+    spec = module.spec
+    path = Path(module.spec.record)
     if spec.level == CILIUM:
         module.display(
             "Without Cilium, no Pod of these clusters has a network, until you install another network plugin."
@@ -122,7 +123,9 @@ def _remove(module: Module[UninstallSpec], plan: Plan) -> dict[str, Exception]:
     Returns the error of each host that failed. Such a host is left out of the later steps. An error while the databases
     or the operator are removed from the control plane is raised instead.
     """
-    spec, errors, control = module.spec, dict[str, Exception](), plan.control
+    spec = module.spec
+    errors = dict[str, Exception]()
+    control = plan.control
     levels = LEVELS[: LEVELS.index(spec.level) + 1]
     data = {
         name: each for name, each in plan.data.items() if not control or plan.uids[name] != control.client.config.uid

@@ -13,7 +13,7 @@ from pathlib import Path
 from typing import Any
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._failover.rules import mark, unmark
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._health.rules.verdict import UNKNOWN
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._health.rules.verdict import Health
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.services import STAND_IN_LABEL
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._run_lock import LEASE
 from fault_matrix import testbed
@@ -58,7 +58,7 @@ class FaultRun:
             self.row["unknown"] = {
                 context: [entry["message"], *entry["observations"]]
                 for context, entry in verdicts.items()
-                if entry["verdict"] == UNKNOWN
+                if entry["verdict"] == Health.UNKNOWN
             }
         self.row["seconds"] = outcome.result.get("seconds", self.row.get("seconds", {}))
         self.actions.append(describe_outcome(outcome))

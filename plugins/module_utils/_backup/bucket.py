@@ -27,7 +27,8 @@ _MISSING_LIBRARY = (
     "s3: cannot be used, because the Python package boto3 is missing where the task runs. Install it for that Python, "
     "for example: pip install boto3"
 )
-_CONNECT_SECONDS, _READ_SECONDS = 10, 60
+_CONNECT_SECONDS = 10
+_READ_SECONDS = 60
 # Many stores other than AWS refuse the checksums that newer versions of boto3 add to each request.
 _CHECKSUM_SETTINGS = ("request_checksum_calculation", "response_checksum_validation")
 
@@ -40,8 +41,10 @@ class Bucket:
     """
 
     def __init__(self, options: BucketSpec, folder: Folder) -> None:
-        self._options, self._folder = options, folder
-        self._bucket, self._prefix = options.bucket, options.prefix
+        self._options = options
+        self._folder = folder
+        self._bucket = options.bucket
+        self._prefix = options.prefix
         self.client = _make_client(options)
 
     @property

@@ -24,7 +24,8 @@ from .rules.config import select_members
 from .rules.status import MeshMember, MeshState, PodState, get_known_nodes, get_peer_states, get_probe_ages, get_tunnels
 
 _CERTIFICATE_SECRETS = [f"clustermesh-apiserver-{name}-cert" for name in ("admin", "local", "remote", "server")]
-_AGENT, _KVSTOREMESH = ("cilium", "cilium-agent"), ("clustermesh-apiserver", "kvstoremesh")
+_AGENT = ("cilium", "cilium-agent")
+_KVSTOREMESH = ("clustermesh-apiserver", "kvstoremesh")
 PEER_APPS = (_AGENT[0], _KVSTOREMESH[0])  # label k8s-app of the programs that have a list of peers
 PEER_SECRETS = ("cilium-clustermesh", "cilium-kvstoremesh")  # Secrets with the lists of peers
 _PROGRAM = "/usr/bin/clustermesh-apiserver"
@@ -182,7 +183,8 @@ def _run_agent_commands(client: Client, pod: Mapping[str, Any], timeout: float) 
     They share one exec, because each exec starts half a dozen processes on the node.
     """
     script = f"; printf '{_SEPARATOR}'; ".join(shlex.join(command) for command in _COMMANDS.values())
-    metadata, total_timeout = pod["metadata"], timeout * len(_COMMANDS)
+    metadata = pod["metadata"]
+    total_timeout = timeout * len(_COMMANDS)
     code, text = client.execute(metadata["namespace"], metadata["name"], _AGENT[1], ("sh", "-c", script), total_timeout)
     parts = [*text.split(_SEPARATOR), *[""] * len(_COMMANDS)]  # commands that did not run have no output
     ending = _get_last_line(text) or f"exit code {code}"

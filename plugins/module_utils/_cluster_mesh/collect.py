@@ -25,7 +25,8 @@ from .rules.members import check_networks, check_nodes
 CA_SECRET = "cilium-ca"  # noqa: S105
 
 
-NAMESPACE, RELEASE = "kube-system", "cilium"
+NAMESPACE = "kube-system"
+RELEASE = "cilium"
 # DaemonSet → the network plugin that it belongs to. Two plugins would conflict.
 _NETWORK_PLUGINS = {
     "antrea-agent": "Antrea",

@@ -35,7 +35,9 @@ _CHUNK = bytes(65536)
 Question = dict[str, Any]
 CheckResult = tuple[bool, "float | None", str]  # ok, value, reason
 # Linux: do not fragment, and read the path MTU.
-_IP_MTU_DISCOVER, _IP_PMTUDISC_DO, _IP_MTU = 10, 2, 14
+_IP_MTU_DISCOVER = 10
+_IP_PMTUDISC_DO = 2
+_IP_MTU = 14
 
 
 class StreamHandler(socketserver.StreamRequestHandler):
@@ -130,13 +132,16 @@ def run_questions(questions: Sequence[Question], retry_seconds: float = RETRY_SE
     A failed test is retried as described at RETRY_SECONDS. If the Pod of a cluster cannot be reached, the tests that
     need a connection to it are skipped, and count as failed.
     """
-    began, answers, unreachable = time.monotonic(), list[dict[str, Any]](), set[str]()
+    began = time.monotonic()
+    answers = list[dict[str, Any]]()
+    unreachable = set[str]()
     for question in questions:
         if question["check"] in NEEDS_CONNECTION and question["target"] in unreachable:
             answers.append({"ok": False, "value": None, "reason": NOT_TRIED})
             continue
         question_end = min(time.monotonic() + retry_seconds / 2, began + 6 * retry_seconds)
-        until, answer = max(began + retry_seconds, question_end), _run_question(question)
+        until = max(began + retry_seconds, question_end)
+        answer = _run_question(question)
         while not answer["ok"] and time.monotonic() < until:
             time.sleep(0.5)
             answer = _run_question(question)
@@ -148,7 +153,9 @@ def run_questions(questions: Sequence[Question], retry_seconds: float = RETRY_SE
 
 def _run_question(question: Question) -> dict[str, Any]:
     """Run one test once, and return ``ok``, ``value`` and ``reason``, also if the network fails."""
-    ok, value, reason = False, None, ""
+    ok = False
+    value = None
+    reason = ""
     try:
         ok, value, reason = CHECKS[question["check"]](question)
     except TimeoutError:
@@ -175,7 +182,8 @@ def check_one(question: Question) -> CheckResult:
 
     Returns whether it does, no value, and the reason of a failure. Raises OSError if the connection fails.
     """
-    expected, name = question["expected"][0], _read_name(question)
+    expected = question["expected"][0]
+    name = _read_name(question)
     return name == expected, None, "" if name == expected else f"{name or 'nothing'} responds instead of {expected}"
 
 
@@ -186,7 +194,8 @@ def check_all(question: Question) -> CheckResult:
     whether it has succeeded, how many expected clusters have responded, and the reason of a failure. Raises OSError if
     a connection fails.
     """
-    expected, answered = set(question["expected"]), set()
+    expected = set(question["expected"])
+    answered = set()
     for _number in range(MAX_CONNECTIONS):
         answered.add(_read_name(question))
         if answered == expected:
@@ -224,7 +233,8 @@ def check_packet_size(question: Question) -> CheckResult:
 
 def _find_largest(connection: socket.socket, full: int) -> int:
     """Find by bisection the largest payload below ``full`` bytes that arrives, or 0 if even the smallest is lost."""
-    low, high = _SMALLEST, full
+    low = _SMALLEST
+    high = full
     if not _is_delivered(connection, low):
         return 0
     while high - low > 1:
@@ -262,7 +272,8 @@ def measure_round_trip(question: Question) -> CheckResult:
     with _connect(question) as connection:
         connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         connection.sendall(b"echo\n")
-        stream, times = connection.makefile("rb"), list[float]()
+        stream = connection.makefile("rb")
+        times = list[float]()
         for number in range(ROUND_TRIPS):
             started = time.perf_counter()
             connection.sendall(b"%d\n" % number)

@@ -7,7 +7,7 @@ from collections.abc import Collection, Iterable
 from typing import Any
 
 from .._contexts import Contexts
-from .._health.rules.verdict import DEAD
+from .._health.rules.verdict import Health
 from .._kube.client import Client
 from .._kube.cluster_info import read_cluster_uid
 from .._kube.parallel import query_with_retry
@@ -15,7 +15,7 @@ from .._kubeblocks.context_record import read_record
 from .._kubeblocks.keeper_pod import has_ended
 from .._kubeblocks.marks import get_active_marks, read_marks
 from .._kubeblocks.restores import find_given_up, list_old_members, read_restores
-from .._kubeblocks.rules.marks import STATE_MARKING
+from .._kubeblocks.rules.marks import MarkState
 
 
 def find_disconnected(
@@ -38,11 +38,15 @@ def find_disconnected(
     that. When it returns, it stays disconnected while such a member has a Pod with old data, or clients would reach two
     etcds. Without a Pod the member responds to nobody, and the operator only creates a Pod after the mark is removed.
     """
-    marks, restores = read_marks(control_plane, namespace), read_restores(control_plane, namespace)
-    given_up, old_members = find_given_up(restores), list_old_members(restores)
+    marks = read_marks(control_plane, namespace)
+    restores = read_restores(control_plane, namespace)
+    given_up = find_given_up(restores)
+    old_members = list_old_members(restores)
     # The verdict of an interrupted failover is old: the cluster may have recovered.
     found_dead = {
-        context for context, entry in marks.items() if entry.get("verdict") == DEAD and entry["state"] != STATE_MARKING
+        context
+        for context, entry in marks.items()
+        if entry.get("verdict") == Health.DEAD and entry["state"] != MarkState.MARKING
     }
     dead = {*get_active_marks(marks)} & (found_dead | given_up)
     dead |= set(assume_dead)

@@ -131,7 +131,8 @@ def _find_reason_for_no_pod(
 
 
 _ATTEMPTS = 3
-_PLAIN, _TLS = "plain", "tls"
+_PLAIN = "plain"
+_TLS = "tls"
 
 
 def probe_from_host(targets: Sequence[Target], timeout: float, deadline: float) -> tuple[Times, dict[str, str]]:
@@ -206,7 +207,8 @@ def _probe_from_member(
     module: Module[EndpointsSpec], engine: Engine, client: Client, pod: str, targets: Sequence[Target]
 ) -> Times:
     """Return the connection times from the Pod of a member, or raise ApiError if it does not answer in time."""
-    namespace, seconds = module.spec.namespace, module.spec.deadline - _DEADLINE_MARGIN
+    namespace = module.spec.namespace
+    seconds = module.spec.deadline - _DEADLINE_MARGIN
     if times := engine.time_addresses(client, namespace, pod, targets, seconds):
         return times
     command = ["env", *map("=".join, _make_environment(targets).items()), "bash", "-c", CONNECT_SCRIPT]

@@ -32,7 +32,8 @@ def update_peer_urls(module: Module[DatabaseSpec]) -> dict[str, Any] | None:
     quorum. A member is only restarted if the others have a quorum without it. Holds the Lease during each change.
     Raises ApiError and ModuleError.
     """
-    spec, control = module.spec, module.client()
+    spec = module.spec
+    control = module.client()
     cluster = control.get(cluster_path(spec.namespace, spec.name))
     database = parse_database(cluster, ETCD) if cluster else None
     if database is None or not database.has_unique_services:
@@ -56,7 +57,8 @@ def update_peer_urls(module: Module[DatabaseSpec]) -> dict[str, Any] | None:
 
 def _find_new_url(etcd: RunningEtcd, member: ListedMember) -> str:
     """Return a member's new peer URL, or "" if the listed URL is right or the member's address is unknown."""
-    name, database = member["name"], etcd.database
+    name = member["name"]
+    database = etcd.database
     client = etcd.clients.get(database.get_context(name)) if name in database.pods else None
     services = list_peer_services(client, database, PEER_PORT) if client else []
     own = [body for body in services if body["metadata"]["name"] == database.get_service(name)]
@@ -75,7 +77,8 @@ def _move_member(etcd: RunningEtcd, member: ListedMember, url: str) -> None:
     gives up, which has taken three to five minutes. The restart ends these connections. It comes first, so that a run
     that was killed repeats it.
     """
-    name, timeout = member["name"], etcd.module.spec.wait_timeout
+    name = member["name"]
+    timeout = etcd.module.spec.wait_timeout
     credentials = read_credentials(etcd.module.spec.credentials_secret)
     working = etcd.list_working_members()
     others = [pod for pod in working if pod != name]

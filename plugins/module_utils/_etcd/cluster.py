@@ -69,7 +69,8 @@ def require_requested_tls(module: Module[EtcdSpec]) -> None:
     That is the case if the requested version is too old for TLS, or if an existing etcd has another TLS setting. Call
     this before anything is changed.
     """
-    spec, desired = module.spec, make_cluster(module.spec)
+    spec = module.spec
+    desired = make_cluster(module.spec)
     if problem := find_tls_problem(spec.version) if spec.tls else "":
         raise ModuleError(f"{spec.key}: cannot give it TLS: {problem}.")
     observed = module.client().get(object_path(desired))
@@ -88,10 +89,12 @@ def apply_cluster(
     Returns the module's result: ``changed``, ``objects``, ``diff`` if there is one, and ``cluster`` with ``namespace``
     and ``name``. Raises ApiError, and ModuleError if the change is refused.
     """
-    spec, client = module.spec, module.client()
+    spec = module.spec
+    client = module.client()
     observed = client.get(object_path(make_cluster(spec)))
     data_planes = Contexts(spec).data
-    placement, clouds = _choose_placement(spec, data_planes, observed), _choose_clouds(module, observed)
+    placement = _choose_placement(spec, data_planes, observed)
+    clouds = _choose_clouds(module, observed)
     desired = make_cluster(replace(spec, placement=placement, peer_clouds=clouds))
     desired["apiVersion"] = client.series.get_api(APPS)
     _require_safe_exposure(spec)
@@ -110,7 +113,8 @@ def apply_cluster(
         _require_growing_volumes(spec, observed)
     if observed is None and NAME_TAKEN in spec.accept:
         desired["metadata"]["annotations"][NAME_ACCEPTED_ANNOTATION] = "true"
-    changes, settings = plan_changes([observed], [desired]), _plan_configuration(client, spec, observed, desired)
+    changes = plan_changes([observed], [desired])
+    settings = _plan_configuration(client, spec, observed, desired)
     result = summarize_steps([*changes, *settings]) | {"cluster": {"namespace": spec.namespace, "name": spec.name}}
     if data_planes:  # first, so that no member ever runs without its stub and its NetworkPolicy
         database = parse_database(desired, "etcd")
@@ -141,7 +145,8 @@ def _require_creatable(spec: EtcdSpec, client: Client, desired: dict[str, Any], 
 
 def _require_definition(module: Module[EtcdSpec]) -> None:
     """Wait for the ComponentDefinition, and raise ModuleError if the requested version is not offered."""
-    spec, client = module.spec, module.client()
+    spec = module.spec
+    client = module.client()
     wait_for_definition(module, client, spec.definition, spec.wait_timeout)
     if spec.version:
         require_version(client, spec.definition, spec.version)
@@ -174,9 +179,13 @@ def _require_growing_volumes(spec: EtcdSpec, observed: Mapping[str, Any]) -> Non
 
     If the operator cannot enlarge a volume, it tries again for ever, and does nothing else for this database.
     """
-    database, size, fixed = parse_database(observed, "etcd"), parse_size(spec.storage), []
+    database = parse_database(observed, "etcd")
+    size = parse_size(spec.storage)
+    fixed = []
     templates = get_component(observed)[1].get("volumeClaimTemplates") or []
-    for pod in database.pods if any(parse_size(get_storage(each["spec"])) < size for each in templates) else ():
+    if all(parse_size(get_storage(each["spec"])) >= size for each in templates):
+        return
+    for pod in database.pods:
         client = Contexts(spec).client(database.get_context(pod))
         claim = client.get(f"{collection_path('v1', 'PersistentVolumeClaim', database.namespace)}/data-{pod}")
         classes = client.list("/apis/storage.k8s.io/v1/storageclasses")

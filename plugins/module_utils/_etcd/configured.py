@@ -246,16 +246,19 @@ def change_settings_of(module: Module[EtcdSpec], etcd: ConfiguredEtcd, source: s
     ``round_trip`` in milliseconds, and ``diff``. Raises ModuleError before any change if the settings are invalid, or
     if a new quota does not fit the data or the volumes.
     """
-    spec, current = module.spec, read_settings(source)
+    spec = module.spec
+    current = read_settings(source)
     used, round_trip = etcd.read_members()
     requested = RequestedSettings(spec.heartbeat_interval, spec.election_timeout, spec.quota, spec.retention)
     settings = choose_settings(current, requested, round_trip)
     problems = find_invalid_settings(requested, settings)
     if not problems and settings[QUOTA] != current[QUOTA]:
-        quota, sizes = int(settings[QUOTA]), etcd.read_sizes()
+        quota = int(settings[QUOTA])
+        sizes = etcd.read_sizes()
         problems = find_unusable_quota(quota, sizes)
-        for line in [] if problems else find_tight_quota(quota, sizes):
-            module.warn(f"{etcd.database.key}: {line}.")
+        if not problems:
+            for line in find_tight_quota(quota, sizes):
+                module.warn(f"{etcd.database.key}: {line}.")
     if problems:
         raise ModuleError(f"{etcd.database.key}: etcd would not work, so nothing was changed: {'; '.join(problems)}.")
     result = _apply(module, etcd, settings, used)
@@ -275,7 +278,8 @@ def _apply(
     ``used`` has the settings with which each member was started. ``copies_only`` leaves the ConfigMap in the control
     plane as it is.
     """
-    spec, outdated = module.spec, etcd.list_outdated(used, settings)
+    spec = module.spec
+    outdated = etcd.list_outdated(used, settings)
     is_written = not etcd.find_old_copies(settings, copies_only=copies_only)
     if (outdated or not is_written) and not module.check_mode:
         with hold_lock(module, etcd.control, spec.operator_namespace, [spec.operator_release]):

@@ -83,7 +83,8 @@ class EtcdCoordinator(Coordinator):
             try:
                 ((code, output),) = pod.run_commands("etcdctl", _FUNCTIONS + command, timeout=_SECONDS, stdin=stdin)
             except ApiError as problem:
-                code, output = 1, problem.reason
+                code = 1
+                output = problem.reason
             if not code:
                 return output
             reasons[name] = find_reason(output)

@@ -79,7 +79,8 @@ class Etcd(Engine):
     """Implement the interface of a database engine for etcd."""
 
     name = definition = ETCD
-    client_port, peer_port = CLIENT_PORT, PEER_PORT
+    client_port = CLIENT_PORT
+    peer_port = PEER_PORT
     leader_move = EtcdLeaderMove
     formats = FORMATS
     is_addon = True

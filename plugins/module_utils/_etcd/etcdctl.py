@@ -115,11 +115,14 @@ class MemberPod:
         all commands, and ``purpose`` names them in an error. Raises ApiError if they cannot be run, but not if one of
         them fails.
         """
-        command, count = _make_command(_COMMANDS_SCRIPT, self._environment, *commands), len(commands)
+        command = _make_command(_COMMANDS_SCRIPT, self._environment, *commands)
+        count = len(commands)
         parts = self._run(purpose, command, timeout, self._user + stdin).split("\0")
         if len(parts) != 3 * count + 1:
             raise self.make_error(purpose, "its output is incomplete")
-        outputs, codes, errors = parts[: 2 * count : 2], parts[1 : 2 * count : 2], parts[2 * count : -1]
+        outputs = parts[: 2 * count : 2]
+        codes = parts[1 : 2 * count : 2]
+        errors = parts[2 * count : -1]
         return [(int(code), output + error) for output, code, error in zip(outputs, codes, errors, strict=True)]
 
     def make_error(self, purpose: str, reason: str) -> ApiError:

@@ -45,7 +45,8 @@ class EtcdLeaderMove(LeaderMove):
         for pod in self.database.pods:
             status = statuses.get(pod)
             member_id = status.member_id if status else ""
-            context, is_leader = self.database.get_context(pod), status.is_leader if status else pod in leader_names
+            context = self.database.get_context(pod)
+            is_leader = status.is_leader if status else pod in leader_names
             problem = "" if status else found.problems.get(pod) or errors.get(pod, "it does not respond")
             candidates.append(
                 Candidate(

@@ -56,7 +56,9 @@ def find_member_pods(
         return {pod["metadata"]["name"]: pod for pod in pods}
 
     answers, errors = query_all(contexts, query, _LIST_SECONDS)
-    bodies, reachable, problems = {}, {}, {}
+    bodies = {}
+    reachable = {}
+    problems = {}
     for name in database.pods:
         context = database.get_context(name)
         body = answers.get(context, {}).get(name)

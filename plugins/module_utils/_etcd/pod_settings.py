@@ -54,7 +54,8 @@ def _set_priority_class(control: Client, cluster: Mapping[str, Any]) -> bool:
     A Cluster has no field for the priority class, and the addon's chart has no value for it. So all etcds of one
     definition have the same priority class. Raises ApiError.
     """
-    requested, prefix = get_pod_settings(cluster).get(PRIORITY), parse_database(cluster, ETCD).definition
+    requested = get_pod_settings(cluster).get(PRIORITY)
+    prefix = parse_database(cluster, ETCD).definition
     definitions = [body for body in control.list(_DEFINITIONS) if body["metadata"]["name"].startswith(prefix)]
     names = [body["metadata"]["name"] for body in definitions if body["spec"]["runtime"].get(PRIORITY) != requested]
     for name in names:

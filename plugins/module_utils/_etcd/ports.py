@@ -200,7 +200,9 @@ def _probe(module: Module[EtcdSpec], ports: _Ports) -> str:
 
     The Pod runs in the namespace of the members, from which policies usually allow most.
     """
-    spec, client, seconds = module.spec, ports.client, _get_deadline(module)
+    spec = module.spec
+    client = ports.client
+    seconds = _get_deadline(module)
     of_member = copy_pod_settings(next((pod["spec"] for pod in ports.list_pods()), {}))
     settings = adapt_pod_settings(of_member, spec, in_control_plane=False)
     probe = ProbePod(ports.database.namespace, spec.probe_image, ["sleep", f"{seconds:.0f}"], {}, settings)
@@ -226,7 +228,8 @@ def _try_agents(ports: _Ports, probe: str) -> str:
     Pod, and if nothing has restarted meanwhile. Kubernetes shows a restart late, so neither of the last two conditions
     is enough alone.
     """
-    pods, agent = ports.list_pods(), rules.AGENT_PORT
+    pods = ports.list_pods()
+    agent = rules.AGENT_PORT
     hosts = [pod["status"]["podIP"] for pod in pods if is_host(pod["status"].get("podIP", ""))]
     count_from_outside = partial(ports.count_reached, probe, PROBE_CONTAINER, hosts)
     are_reached = count_from_outside([PEER_PORT]) == len(pods) > 0

@@ -52,7 +52,8 @@ def update_role_labels(module: Module, clients: Mapping[str, Client], databases:
     record = read_record(module.client(), module.spec.operator_namespace) or {}
 
     def update(context: str) -> bool:
-        client, uid = clients[context], record[context]["uid"]
+        client = clients[context]
+        uid = record[context]["uid"]
         members = [(database, member) for database in databases for member in database.members_in(context)]
         changes = [_update_label(module, client, uid, database, member) for database, member in members]
         return any(changes)

@@ -120,7 +120,8 @@ def find_etcd(module: Module[DatabaseSpec], kind: type[Etcd]) -> tuple[Etcd | No
     Returns an instance of ``kind`` and "". Returns None and the reason if the etcd does not exist yet, or has members
     in a cluster that is marked or not in the inventory. The health of the members is not checked. Raises ApiError.
     """
-    spec, client = module.spec, module.client()
+    spec = module.spec
+    client = module.client()
     cluster = client.get(cluster_path(spec.namespace, spec.name))
     database = parse_database(cluster, "etcd") if cluster else None
     if database is None or not database.placement:

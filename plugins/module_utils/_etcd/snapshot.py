@@ -27,7 +27,8 @@ from .rules.etcdctl import explain_exit, suggest_cure
 from .volume import read_sizes
 
 # The Pod writes a line every few seconds, so a longer pause means that the connection is lost.
-_QUIET_SECONDS, _BEAT_SECONDS = 60.0, 10
+_QUIET_SECONDS = 60.0
+_BEAT_SECONDS = 10
 _MAX_HEADER = 4096
 # The files of each run are in a folder that is named after its process ID.
 _DELETE_OLD_FILES = r"""
@@ -157,7 +158,8 @@ def _read_header(stream: ExecStream) -> tuple[dict[str, Any] | None, bytes]:
 
 def _write(path: Path, parts: Iterable[bytes]) -> tuple[int, str]:
     """Write a file part by part, and return its size in bytes and its SHA-256. Raises ModuleError."""
-    sha256, size = hashlib.sha256(), 0
+    sha256 = hashlib.sha256()
+    size = 0
     try:
         with path.open("wb") as file:
             for part in parts:
@@ -202,7 +204,8 @@ def choose_backup_source(
     The files of killed backups are deleted from the chosen Pod, except in check mode. Raises ApiError, and ModuleError
     if no member can be used, or the chosen one has no room for a snapshot.
     """
-    spec, contexts = module.spec, Contexts(module.spec)
+    spec = module.spec
+    contexts = Contexts(module.spec)
     credentials = read_credentials(spec.credentials_secret)
     pods = find_member_pods(contexts.clients(), database, marked, credentials)
     statuses, errors = read_statuses(pods.reachable)
@@ -213,7 +216,8 @@ def choose_backup_source(
             "most of them are lost, use the playbook restore."
         )
     name = source_rules.choose_source(statuses)
-    pod, client = pods.reachable[name], pods.reachable[name].client
+    pod = pods.reachable[name]
+    client = pods.reachable[name].client
     if client.context in uids:
         require_cluster_uid(client, uids[client.context], "save a snapshot")
     if not module.check_mode:

@@ -93,7 +93,9 @@ def _make_renewal(
     module: Module[DatabaseSpec], list_all: ListCopies, cluster: Mapping[str, Any], lock: Callable[[], object]
 ) -> Renewal:
     """Return the Renewal of an etcd's certificates, which also updates the Secrets of databases that use it."""
-    database, clients, copies = parse_database(cluster, ETCD), connect_unmarked(module), list_copies(cluster)
+    database = parse_database(cluster, ETCD)
+    clients = connect_unmarked(module)
+    copies = list_copies(cluster)
     of_all = list_all(module.client(), module.spec.operator_namespace)
     copies += [each for each in of_all if each.source == database.key != each.database.key]
     with_members = {context: client for context, client in clients.items() if database.members_in(context)}

@@ -112,7 +112,8 @@ class EtcdUpdate(ConfiguredEtcd):
     def _find_unprocessed(self, generation: int) -> list[str]:
         """Return a line if the operator has not yet processed this generation of the Cluster in its Component."""
         component = self.control.get(get_owner_path(self.database, "Component"), missing_ok=False)
-        metadata, observed = component["metadata"], component.get("status", {}).get("observedGeneration")
+        metadata = component["metadata"]
+        observed = component.get("status", {}).get("observedGeneration")
         is_processed = int(metadata.get("annotations", {}).get(_GENERATION_ANNOTATION, 0)) >= generation
         return [] if is_processed and observed == metadata["generation"] else ["the operator has not processed it"]
 
@@ -199,7 +200,9 @@ class _ImageRoll(Roll):
 
     def __init__(self, module: Module, etcd: EtcdUpdate, images: Mapping[str, str]) -> None:
         super().__init__(module, etcd.database, etcd.clients)
-        self._etcd, self._images, self._asked = etcd, images, set[str]()
+        self._etcd = etcd
+        self._images = images
+        self._asked = set[str]()
 
     def observe(self) -> RollView:
         """Read the Pods and the members, and return which need a new Pod and what is wrong with the etcd.
@@ -262,13 +265,15 @@ def update_version(module: Module[EtcdSpec]) -> dict[str, Any]:
     exist yet), the ``updated`` Pods and, after a change, ``diff``. Raises ApiError, and ModuleError if the update is
     not possible or a member does not work again.
     """
-    spec, client = module.spec, module.client()
+    spec = module.spec
+    client = module.client()
     cluster = client.get(cluster_path(spec.namespace, spec.name))
     if cluster is None or not any(each["name"] == "etcd" for each in cluster["spec"].get("componentSpecs") or []):
         return {"changed": False, "version": "", "updated": []}
     component = get_component(cluster)[1]
     current = component.get("serviceVersion", "")
-    version, is_continued = spec.version or current, is_unfinished(cluster)
+    version = spec.version or current
+    is_continued = is_unfinished(cluster)
     if version == current and not is_continued:
         return {"changed": False, "version": version, "updated": []}
     etcd = _require_etcd(module, component, version)
@@ -304,7 +309,8 @@ def _require_etcd(module: Module[DatabaseSpec], component: Mapping[str, Any], ve
     """Return the etcd to update, or raise ModuleError if it is stopped or one of its clusters cannot be used."""
     etcd, obstacle = find_etcd(module, EtcdUpdate)
     if component.get("stop"):
-        etcd, obstacle = None, "it is stopped"
+        etcd = None
+        obstacle = "it is stopped"
     if etcd is None:
         name = module.spec.key
         raise ModuleError(f"{name}: cannot update etcd to {version}: {obstacle}. Run again when all its members work.")

@@ -8,7 +8,8 @@ import json
 from .etcdctl import MemberPod
 
 # These paths are relative to the folder of the addon.
-_DATABASE_FILE, _LOG_FOLDER = "default.etcd/member/snap/db", "default.etcd/member/wal"
+_DATABASE_FILE = "default.etcd/member/snap/db"
+_LOG_FOLDER = "default.etcd/member/wal"
 _SIZE_SCRIPT = r"""
 set -- $(df -Pk "$FOLDER" | tail -n 1) $(du -sk "$FOLDER/$LOG" 2>/dev/null)
 echo "{\"free\": $(($4 * 1024)), \"database\": $(stat -c %s "$FOLDER/$DATABASE"), \"log\": $(($7 * 1024))}"

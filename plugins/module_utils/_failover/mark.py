@@ -15,7 +15,7 @@ from .._contexts import Contexts
 from .._engines import get_engine
 from .._findings.finding import Finding, select_blocking
 from .._health.observe import HealthReport, format_verdicts
-from .._health.rules.verdict import OBSERVER_ISOLATED, UNKNOWN
+from .._health.rules.verdict import Health
 from .._kube.client import Client
 from .._kube.cluster_info import note_response
 from .._kube.errors import ApiError, ModuleError, get_reason
@@ -25,8 +25,8 @@ from .._kubeblocks.former_members import find_former_pods, make_findings
 from .._kubeblocks.marks import Marks, write_marks
 from .._kubeblocks.roll import get_pod_path
 from .._kubeblocks.rules.database import Database
-from .._kubeblocks.rules.marks import STATE_MARKED
-from .._kubeblocks.rules.quorum import LOST, SAFE, calculate_quorum
+from .._kubeblocks.rules.marks import MarkState
+from .._kubeblocks.rules.quorum import Safety, calculate_quorum
 from .._kubeblocks.volumes import get_claim_path
 from .._module import Module
 from .._spec.failover import FailoverSpec
@@ -99,8 +99,9 @@ def _require_verdicts(plan: FailoverPlan) -> None:
 
     If this host can ask no member at all, "no cluster is dead" would only mean that nothing is known.
     """
-    problems, verdicts = plan.health.samples[-1]["problems"], plan.health.verdicts
-    is_blind = all(verdict.verdict == UNKNOWN and context in problems for context, verdict in verdicts.items())
+    problems = plan.health.samples[-1]["problems"]
+    verdicts = plan.health.verdicts
+    is_blind = all(verdict.verdict == Health.UNKNOWN and context in problems for context, verdict in verdicts.items())
     if verdicts and is_blind and not plan.module.spec.names:
         lines = "\n".join(f"  {context}: {problems[context]}" for context in verdicts)
         raise ModuleError(
@@ -118,7 +119,7 @@ def list_undecided(plan: FailoverPlan) -> list[str]:
     return [
         f"{context}: {verdict.verdict}: {verdict.message}"
         for context, verdict in plan.health.verdicts.items()
-        if verdict.verdict in (UNKNOWN, OBSERVER_ISOLATED)
+        if verdict.verdict in (Health.UNKNOWN, Health.OBSERVER_ISOLATED)
         and not (plan.module.spec.names or context in plan.marked_after)
     ]
 
@@ -128,8 +129,10 @@ def _warn_of_unverified(plan: FailoverPlan, lines: Sequence[str]) -> None:
 
     Check mode never queries a Pod of the control plane, so it does not warn of that.
     """
+    if not plan.to_mark:
+        return
     expected = plan.health.no_pod_reason if plan.module.check_mode else ""
-    for line in lines if plan.to_mark else ():
+    for line in lines:
         if not expected or not line.endswith(expected):
             plan.module.warn(f"{line}.")
 
@@ -186,7 +189,8 @@ def _require_accepted(plan: FailoverPlan, refusals: Sequence[Finding], result: M
 
 def _plan_update(plan: FailoverPlan) -> _Update:
     """Plan the stand-in Services, the admission policy and the patches of InstanceSets that the marks need."""
-    client, marked = plan.control_plane, plan.marked_after
+    client = plan.control_plane
+    marked = plan.marked_after
     reachable = select_reachable(plan.clients, [name for name in plan.state.contexts if name not in marked])
     stand_ins = plan_stand_ins(reachable, plan.health.databases, marked, plan.health.members)
     is_supported = admission_policy.is_supported(client)
@@ -195,7 +199,7 @@ def _plan_update(plan: FailoverPlan) -> _Update:
     if marked and is_supported:
         policy_steps = admission_policy.plan_policy(client, marked, affected, plan.get_former_clusters(marked))
     pod_order = plan_pod_order(plan.module, client, affected)
-    unrecorded = [name for name in marked if plan.state.marks.get(name, {}).get("state") != STATE_MARKED]
+    unrecorded = [name for name in marked if plan.state.marks.get(name, {}).get("state") != MarkState.MARKED]
     has_changes = unrecorded or stand_ins.steps or policy_steps or pod_order or not plan.state.is_applied(marked)
     return _Update(stand_ins, policy_steps, is_supported, pod_order, is_needed=bool(marked and has_changes))
 
@@ -256,14 +260,15 @@ def _wait_and_record(plan: FailoverPlan, marks: Marks) -> dict[str, Any]:
     rollout = wait_for_operator(plan, plan.marked_after)
     if not rollout.succeeded:
         undo_failed_rollout(plan, rollout, _ADVICE)
-    completed = {name: {**marks[name], "state": STATE_MARKED} for name in plan.marked_after}
+    completed = {name: {**marks[name], "state": MarkState.MARKED} for name in plan.marked_after}
     write_marks(plan.control_plane, plan.release.namespace, marks | completed)
     return report_rollout(plan, rollout)
 
 
 def _report(plan: FailoverPlan, refusals: Sequence[Finding], method: UpdateMethod) -> dict[str, Any]:
     """Display the verdicts, the remaining quorum of each database and the refusals, and return them as a result."""
-    health, marked = plan.health, plan.marked_after
+    health = plan.health
+    marked = plan.marked_after
     quorums = {key: state.as_dict() for key in health.members if (state := health.quorum_without(key, marked))}
     lines = format_verdicts(health.verdicts)
     lines += [f"{key} with {', '.join(marked) or 'nothing'} marked: {quorums[key]['message']}" for key in quorums]
@@ -294,7 +299,7 @@ def _list_blockers(
 ) -> list[str]:
     """Return a line for each thing that would get in the way of a real failover, or could not be checked."""
     lines = [str(refusal) for refusal in refusals]
-    lines += [f"{key}: {quorum['message']}" for key, quorum in quorums.items() if quorum["verdict"] != SAFE]
+    lines += [f"{key}: {quorum['message']}" for key, quorum in quorums.items() if quorum["verdict"] != Safety.SAFE]
     lines += [f"Helm cannot write the mark: {method.reason}"] if method.reason else []
     return lines + list_unverified(plan.health, plan.marked_after)
 
@@ -357,7 +362,7 @@ def list_restored_by_mark(health: HealthReport, clients: Mapping[str, Client], m
     restored = []
     for key, database in databases.items():
         state = health.quorum_without(key, marked)
-        if state and state.verdict != LOST:
+        if state and state.verdict != Safety.LOST:
             continue
         cluster = clusters[f"{database.namespace}/{database.name}"]
         coordinator_key = get_engine(database.definition).get_coordinator(cluster)
@@ -378,7 +383,7 @@ def _count_survivors(
     pods = [pod for pod in database.pods if database.get_context(pod) in clients.keys() - away]
     running = [pod for pod in pods if pod in views and views[pod]["voters"]]
     without_pod = [pod for pod in pods if pod not in running and _lacks_only_pod(clients, database, pod)]
-    has_quorum = calculate_quorum(health.members.get(database.key, []), marked).verdict != LOST
+    has_quorum = calculate_quorum(health.members.get(database.key, []), marked).verdict != Safety.LOST
     return Survivors(database.replicas, has_quorum, len(running), len(without_pod))
 
 

@@ -10,7 +10,7 @@ from .._findings.finding import Finding
 from .._kubeblocks.clusters import get_volume_templates
 from .._kubeblocks.marks import Marks, hash_samples
 from .._kubeblocks.rules.database import Database
-from .._kubeblocks.rules.marks import STATE_MARKED, STATE_MARKING
+from .._kubeblocks.rules.marks import MarkState
 from .._run import get_author, get_run_id, get_timestamp
 from .operator_update import PATCH, UpdateMethod
 from .plan import FailoverPlan
@@ -28,7 +28,8 @@ def make_marks(
     marks = dict(plan.state.marks)
     accepted = sorted({refusal.id for refusal in refusals if refusal.acceptable})
     for context in plan.marked_after:
-        recorded, current = marks.get(context, {}), _make_entry(plan, context)
+        recorded = marks.get(context, {})
+        current = _make_entry(plan, context)
         members = _list_members(plan, context)
         marks[context] = {
             **current,
@@ -36,7 +37,7 @@ def make_marks(
             # What existed when the context was first marked may be orphaned later.
             "databases": {**current["databases"], **recorded.get("databases", {})},
             "clusters": {**current["clusters"], **recorded.get("clusters", {})},
-            "state": STATE_MARKED if recorded.get("state") == STATE_MARKED else STATE_MARKING,
+            "state": MarkState.MARKED if recorded.get("state") == MarkState.MARKED else MarkState.MARKING,
             "engine": method.name,
             "behind": method.reason if method.name == PATCH else "",
             "accepted": accepted or recorded.get("accepted", []),
@@ -54,7 +55,8 @@ def _list_members(plan: FailoverPlan, context: str) -> set[str]:
 def _make_entry(plan: FailoverPlan, context: str) -> dict[str, Any]:
     """Return a new entry for the record of marks: author, time, reason, evidence, and the context's databases."""
     health = plan.health
-    verdict, clusters = health.verdicts.get(context), health.databases.clusters or {}
+    verdict = health.verdicts.get(context)
+    clusters = health.databases.clusters or {}
     return {
         "by": get_author(),
         "since": get_timestamp(),
@@ -80,7 +82,8 @@ def _describe_database(plan: FailoverPlan, database: Database, context: str) -> 
 
     The names of the objects are derived as KubeBlocks derives them, and are not read from the context.
     """
-    databases, pods = plan.health.databases, database.members_in(context)
+    databases = plan.health.databases
+    pods = database.members_in(context)
     cluster = (databases.clusters or {}).get(f"{database.namespace}/{database.name}") or {"metadata": {}}
     return {
         "pods": pods,

@@ -15,7 +15,9 @@ from .._kubeblocks.restores import list_old_members, read_restores
 from .._kubeblocks.rules.database import Database
 from .._kubeblocks.rules.former_members import find_former_clusters
 from .plan import FailoverPlan
-from .rules.unmark import BEHIND, EMPTY, NEVER_MADE, STATE_UNKNOWN, MemberTraces, ReturningMember, get_member_state
+from .rules.unmark import MemberTraces, ReturningMember, ReturnState, get_member_state
+
+_IF_FILLED_BY_ITSELF = {ReturnState.EMPTY: ReturnState.NEVER_MADE, ReturnState.UNKNOWN: ReturnState.BEHIND}
 
 
 def read_member_states(plan: FailoverPlan, context: str) -> tuple[list[ReturningMember], dict[str, int]]:
@@ -25,7 +27,8 @@ def read_member_states(plan: FailoverPlan, context: str) -> tuple[list[Returning
     an engine fills empty volumes by itself, as PostgreSQL does, an empty disk counts as ``NEVER_MADE`` and an unknown
     state as ``BEHIND``, which users can accept.
     """
-    members, voters = [], {}
+    members = []
+    voters = {}
     restores = read_restores(plan.control_plane, plan.release.namespace)
     old_members = list_old_members(restores)
     for database in plan.health.databases.supported:
@@ -40,9 +43,9 @@ def read_member_states(plan: FailoverPlan, context: str) -> tuple[list[Returning
                 read_traces = partial(_read_traces, plan, context, database, pod)
                 state = get_member_state(pod, member_list, read_traces, was_given_up=was_given_up)
             except ApiError:
-                state = STATE_UNKNOWN
+                state = ReturnState.UNKNOWN
             if get_engine(database.definition).fills_empty_volumes:
-                state = {EMPTY: NEVER_MADE, STATE_UNKNOWN: BEHIND}.get(state, state)
+                state = _IF_FILLED_BY_ITSELF.get(state, state)
             former_voters = restores[database.key].get("voters", 0) if was_given_up else len(database.pods)
             members.append(ReturningMember(f"{database.key} {pod}", database.key, state, former_voters))
     return members, voters
@@ -52,7 +55,8 @@ def _read_traces(plan: FailoverPlan, context: str, database: Database, pod: str)
     """Read what exists of a member's Pod and volumes, or raise ApiError if its context does not respond."""
     if context not in plan.clients:
         raise ApiError(context, "get", f"Pod {database.namespace}/{pod}", "the kubeconfig does not have this context")
-    client, namespace_path = plan.clients[context], f"/api/v1/namespaces/{database.namespace}"
+    client = plan.clients[context]
+    namespace_path = f"/api/v1/namespaces/{database.namespace}"
     pod_body = client.get(f"{namespace_path}/pods/{pod}")
     recorded = plan.state.marks.get(context, {}).get("databases", {}).get(database.key)
     names = [f"{template}-{pod}" for template in get_volume_templates(plan.health.databases, database)]

@@ -96,7 +96,8 @@ def read_operator_state(
 
     The contexts in ``unreachable`` are not queried. Raises ApiError if the control plane does not respond.
     """
-    namespace, reachable = spec.operator_namespace, [context for context in clients if context not in unreachable]
+    namespace = spec.operator_namespace
+    reachable = [context for context in clients if context not in unreachable]
     uids = _read_uids(clients, reachable)
     secret = client.get(f"/api/v1/namespaces/{namespace}/secrets/{spec.secret}")
     servers = {context: get_server_identity(other) for context, other in clients.items()}
@@ -181,7 +182,8 @@ def _read_running_operations(client: Client) -> dict[str, list[str]]:
     """Return the unfinished OpsRequests, each as ``name (type)``, by the ``namespace/name`` of their Cluster."""
     operations: dict[str, list[str]] = {}
     for body in client.list(_OPERATIONS):
-        spec, metadata = body["spec"], body["metadata"]
+        spec = body["spec"]
+        metadata = body["metadata"]
         if (body.get("status") or {}).get("phase") not in _FINISHED:
             cluster = f"{metadata['namespace']}/{spec.get('clusterName') or spec.get('clusterRef')}"
             operations.setdefault(cluster, []).append(f"{metadata['name']} ({spec.get('type', 'unknown type')})")

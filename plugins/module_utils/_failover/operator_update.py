@@ -28,7 +28,9 @@ from .._kubeblocks.rules.operator import (
     replace_disabled_contexts,
 )
 
-HELM, PATCH, AUTO = "helm", "patch", "auto"
+HELM = "helm"
+PATCH = "patch"
+AUTO = "auto"
 
 
 @dataclass(frozen=True)

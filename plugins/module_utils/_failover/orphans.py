@@ -68,7 +68,8 @@ def _make_cluster(cluster: Mapping[str, Any], components: Iterable[Mapping[str, 
 
     The Component objects add shards, and components that are being deleted.
     """
-    namespace, name = cluster["metadata"]["namespace"], cluster["metadata"]["name"]
+    namespace = cluster["metadata"]["namespace"]
+    name = cluster["metadata"]["name"]
     placement = parse_database(cluster, "").placement
     components_by_name = {}
     for body in components:

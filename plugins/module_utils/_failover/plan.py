@@ -12,13 +12,13 @@ from typing import Any
 from .._contexts import Contexts
 from .._findings.finding import Finding, select_blocking
 from .._health.observe import HealthReport, observe_health, require_long_observation
-from .._health.rules.verdict import DEAD
+from .._health.rules.verdict import Health
 from .._kube.client import Client
 from .._kube.errors import ModuleError
 from .._kubeblocks.clusters import find_clusters_in
 from .._kubeblocks.marks import read_contexts_to_disable
 from .._kubeblocks.rules.former_members import find_former_clusters
-from .._kubeblocks.rules.marks import STATE_UNMARKING
+from .._kubeblocks.rules.marks import MarkState
 from .._module import Module
 from .._run import get_author, get_timestamp, make_risk
 from .._run_lock import hold_lock
@@ -29,7 +29,8 @@ from .rollout import RolloutStatus, watch_rollout
 from .rules.mark import RISKS, find_unknown_risks
 from .rules.next_command import suggest_command
 
-MARKED, UNMARKED = "marked", "unmarked"
+MARKED = "marked"
+UNMARKED = "unmarked"
 _REQUEST_TIMEOUT = 15.0  # seconds for one request
 _MAX_HEALTH_AGE = 60.0  # seconds after which a health report is too old for a decision
 
@@ -56,7 +57,7 @@ class FailoverPlan:
     @property
     def half_unmarked(self) -> list[str]:
         """Return the contexts to unmark whose mark an interrupted run may already have removed from the operator."""
-        return [name for name in self.to_unmark if self.state.marks.get(name, {}).get("state") == STATE_UNMARKING]
+        return [name for name in self.to_unmark if self.state.marks.get(name, {}).get("state") == MarkState.UNMARKING]
 
     def get_affected_clusters(self, contexts: Sequence[str]) -> list[str]:
         """Return the ``namespace/name`` of each Cluster that has members in one of these contexts."""
@@ -83,7 +84,8 @@ def collect_health(module: Module[FailoverSpec]) -> HealthReport:
     and ApiError if the control plane does not respond.
     """
     require_valid_options(module)
-    spec, client = module.spec, make_control_plane_client(module)
+    spec = module.spec
+    client = make_control_plane_client(module)
     marked = read_contexts_to_disable(client, spec.operator_namespace)
     is_repeated = spec.state == MARKED and spec.names and set(spec.names) <= set(marked)
     if spec.simulate or is_repeated:
@@ -100,7 +102,8 @@ def open_plan(module: Module[FailoverSpec], health: HealthReport) -> Iterator[Fa
     Raises ModuleError if the health report is more than a minute old once the Lease is held, if that report lacks the
     Clusters, or if a context to unmark is no data plane of the inventory.
     """
-    spec, client = module.spec, make_control_plane_client(module)
+    spec = module.spec
+    client = make_control_plane_client(module)
     with ExitStack() as stack:
         if not (module.check_mode or spec.simulate):
             stack.enter_context(hold_lock(module, client, spec.operator_namespace, [spec.operator_release]))
@@ -161,7 +164,7 @@ def _select_contexts(state: str, operator_state: OperatorState, health: HealthRe
     if state == UNMARKED:
         recorded = [name for name in operator_state.marks if name in operator_state.contexts]
         return list(dict.fromkeys([*operator_state.marked, *recorded]))
-    return [name for name, verdict in health.verdicts.items() if verdict.verdict == DEAD]
+    return [name for name, verdict in health.verdicts.items() if verdict.verdict == Health.DEAD]
 
 
 def wait_for_operator(plan: FailoverPlan, marked: Sequence[str]) -> RolloutStatus:

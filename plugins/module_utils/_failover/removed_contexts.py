@@ -30,7 +30,8 @@ def delete_removed_contexts(module: Module) -> dict[str, Any]:
     The admission policy is updated with the marks. Returns ``changed``, and the contexts whose ``marks`` and
     ``credentials`` were deleted, or would be in check mode. Nothing is deleted if the operator has no contexts at all.
     """
-    client, namespace = module.client(), module.spec.operator_namespace
+    client = module.client()
+    namespace = module.spec.operator_namespace
     deployments = list_operator_deployments(client, namespace)
     in_use = list(dict.fromkeys(context for body in deployments for context in get_operator_contexts(body)))
     marks = read_marks(client, namespace)
@@ -59,7 +60,8 @@ def _delete_credentials(module: Module, client: Client, in_use: list[str]) -> li
 
     Raises ApiError with a conflict if somebody changes the Secret at the same time.
     """
-    namespace, name = module.spec.operator_namespace, module.spec.secret
+    namespace = module.spec.operator_namespace
+    name = module.spec.secret
     observed = read_operator_secret(client, namespace, name)
     values = decode_secret(observed)
     former = [context for context in list_secret_contexts(values) if context not in in_use]

@@ -58,7 +58,8 @@ def connect_survivors(module: Module[FailoverSpec]) -> bool:
     that address. ``site`` cannot correct it, because it does not run until the dead cluster is marked. A simulation
     changes nothing.
     """
-    control, contexts = make_control_plane_client(module), Contexts(module.spec)
+    control = make_control_plane_client(module)
+    contexts = Contexts(module.spec)
     if module.spec.simulate or not (links := read_links(control, module.spec.operator_namespace)):
         return False
     clients = {name: contexts.client(name) for name in list_unmarked(module.spec, control)}
@@ -98,7 +99,9 @@ def describe_returning(
     operator's credential. ``all_answered`` says whether all other contexts responded when the orphans were listed.
     ``new_token`` is the token that is about to replace the one in the operator's Secret, if any.
     """
-    verdict, spec, samples = plan.health.verdicts[context], plan.module.spec, plan.health.samples
+    verdict = plan.health.verdicts[context]
+    spec = plan.module.spec
+    samples = plan.health.samples
     # Only this host and the control plane count, because other clusters are often not allowed to reach this API server.
     managers = (HOST, plan.control_plane.context)
     views = [

@@ -11,7 +11,7 @@ from typing import NoReturn
 from .._kube.errors import ApiError, ModuleError
 from .._kubeblocks.marks import write_marks
 from .._kubeblocks.operator import list_operator_deployments
-from .._kubeblocks.rules.marks import STATE_MARKED
+from .._kubeblocks.rules.marks import MarkState
 from .admission_policy import update_policy
 from .operator_state import select_reachable
 from .operator_update import AUTO
@@ -45,7 +45,8 @@ def undo_failed_rollout(plan: FailoverPlan, rollout: RolloutStatus, advice: str)
     would not help then, because the operator needs all clusters that are not marked. ``advice`` is a sentence for the
     message.
     """
-    marked, lost = ", ".join(plan.marked_after) or "no context", _list_not_responding(plan)
+    marked = ", ".join(plan.marked_after) or "no context"
+    lost = _list_not_responding(plan)
     lines = [
         f"{plan.control_plane.context}: the operator does not work with {marked} marked, after "
         f"{plan.module.spec.watch_timeout} s: {'; '.join(rollout.missing) or 'no sign of work'}."
@@ -93,7 +94,7 @@ def _restore_record(plan: FailoverPlan) -> None:
     """
     event = make_event(plan.module, "restored", [*plan.to_mark, *plan.to_unmark])
     marks = {
-        name: {**entry, "state": STATE_MARKED} if name in plan.half_unmarked else entry
+        name: {**entry, "state": MarkState.MARKED} if name in plan.half_unmarked else entry
         for name, entry in plan.state.marks.items()
     }
     write_marks(plan.control_plane, plan.release.namespace, marks, [event])
@@ -101,7 +102,8 @@ def _restore_record(plan: FailoverPlan) -> None:
 
 def _restore_operator(plan: FailoverPlan) -> None:
     """Give the operator the list of disabled contexts from before this run, unless it still has that list."""
-    before, release = plan.marked_before, plan.release
+    before = plan.marked_before
+    release = plan.release
     deployments = list_operator_deployments(plan.control_plane, release.namespace, release.release)
     if replace(plan.state, deployments=deployments).is_applied(before):
         return  # this run has not changed them, and somebody else may be upgrading the release
@@ -124,5 +126,6 @@ def _restore_pod_order(plan: FailoverPlan) -> None:
 def _restore_policy(plan: FailoverPlan) -> None:
     """Update or remove the admission policy so that it fits the marks from before this run."""
     before = plan.marked_before
-    affected, former = plan.get_affected_clusters(before), plan.get_former_clusters(before)
+    affected = plan.get_affected_clusters(before)
+    former = plan.get_former_clusters(before)
     update_policy(plan.control_plane, before, affected, former)

@@ -51,7 +51,9 @@ def watch_rollout(
     An operator that cannot fill its caches ends after ``limits["sync"]`` seconds. So if there are no metrics or no
     databases, running for that long without a restart is taken as weak evidence that the operator works.
     """
-    status, stable_since, restarts = RolloutStatus(), time.monotonic(), -1
+    status = RolloutStatus()
+    stable_since = time.monotonic()
+    restarts = -1
 
     def missing() -> list[str]:
         nonlocal stable_since, restarts
@@ -65,7 +67,8 @@ def watch_rollout(
         for step in progress.reached - status.seconds.keys():
             status.seconds[step] = round(now - since, 1)
         if progress.missing or progress.restarts != restarts:
-            stable_since, restarts = now, progress.restarts
+            stable_since = now
+            restarts = progress.restarts
         status.missing, status.is_weak = progress.missing, not progress.is_counted
         status.succeeded = not progress.missing and (progress.is_counted or now - stable_since >= limits["sync"])
         return [] if status.succeeded else list(progress.missing or ["it leads, but its metrics cannot be read"])

@@ -125,7 +125,8 @@ def _plan_for_database(
     ``urls`` maps each member to the host of its peer URL. A member without one keeps the address of its existing
     stand-in Service.
     """
-    lost, host_context = database.unavailable_members(marked), rules.choose_host(database, marked)
+    lost = database.unavailable_members(marked)
+    host_context = rules.choose_host(database, marked)
     existing = {
         context: list_stand_ins(clients[context], database)
         for context in dict.fromkeys(database.placement)
@@ -142,7 +143,8 @@ def _plan_for_database(
         list_peer_services(clients[host_context], database, engine.peer_port) if engine and known_pods else []
     )
     if known_pods and not peer_services:
-        missing, known_pods = [f"{database.key}: {host_context} has no peer Service that could be copied"], []
+        missing = [f"{database.key}: {host_context} has no peer Service that could be copied"]
+        known_pods = []
     steps = (
         _plan_changes(clients[host_context], database, known_pods, peer_services[0], existing[host_context], addresses)
         if known_pods

@@ -66,7 +66,8 @@ def create_clusters(
     """
     existing = list_clusters(control)
     copies = {context: _read_copies(client) for context, client in clients.items()}
-    created, problems = [], dict[str, str]()
+    created = []
+    problems = dict[str, str]()
     for key, contexts in rules.list_existing_databases(objects).items():
         if key in existing:
             continue
@@ -153,17 +154,18 @@ def replace_owners(module: Module, control: Client, clients: Mapping[str, Client
             changes = {"resourceVersion": metadata["resourceVersion"], "ownerReferences": references}
             client.patch(path, {"metadata": changes})
 
-    for context, body in outdated if not module.check_mode else ():
-        retry_on_conflict(clients[context], body, update)
     changed = {
         rules.get_owner(body, reference)
         for _context, body in outdated
         for reference in body["metadata"]["ownerReferences"]
     }
-    for kind, namespace, name in sorted(changed & owners.keys()) if not module.check_mode else ():
-        annotations = {_TAKEN_OVER: datetime.now(UTC).isoformat(timespec="seconds")}
-        path = f"{collection_path(OWNER_KINDS[kind], kind, namespace)}/{name}"
-        control.patch(path, {"metadata": {"annotations": annotations}})
+    if not module.check_mode:
+        for context, body in outdated:
+            retry_on_conflict(clients[context], body, update)
+        for kind, namespace, name in sorted(changed & owners.keys()):
+            annotations = {_TAKEN_OVER: datetime.now(UTC).isoformat(timespec="seconds")}
+            path = f"{collection_path(OWNER_KINDS[kind], kind, namespace)}/{name}"
+            control.patch(path, {"metadata": {"annotations": annotations}})
     every = (*databases.supported, *databases.others)
     return sorted({f"{each.namespace}/{each.name}" for each in every if rules.list_expected_owners([each]) & changed})
 

@@ -30,7 +30,8 @@ def create_new_tokens(plan: FailoverPlan) -> dict[str, str]:
     Raises ModuleError if a token that no longer works cannot be replaced, because the operator would not start. That is
     only a warning for a token that still works, and for a returning context, which failback refuses by itself.
     """
-    module, contexts = plan.module, Contexts(plan.module.spec)
+    module = plan.module
+    contexts = Contexts(plan.module.spec)
     lifetimes = get_token_lifetimes(plan.state.secret)
     available = [context for context in _list_available(plan) if context in lifetimes]
     invalid = {context for context in available if lifetimes[context]["left"] <= 0} | _find_refused(plan, available)
@@ -49,7 +50,8 @@ def create_new_tokens(plan: FailoverPlan) -> dict[str, str]:
         for context, problem in problems.items()
     }
     if fatal := [line for context, line in lines.items() if context in invalid and context not in plan.to_unmark]:
-        namespace, account = module.spec.operator_namespace, module.spec.service_account
+        namespace = module.spec.operator_namespace
+        account = module.spec.service_account
         raise ModuleError(
             f"{' '.join(fatal)} The old token is no longer valid, so the operator would not start again, and no mark "
             f"was changed. Create ServiceAccount {namespace}/{account} there if it is missing, or get the right to "

@@ -25,7 +25,7 @@ from .._kubeblocks.clusters import Databases
 from .._kubeblocks.former_members import stop_former_members
 from .._kubeblocks.keepers import delete_keeper, list_keepers
 from .._kubeblocks.marks import read_unavailable_contexts, write_marks
-from .._kubeblocks.rules.marks import STATE_UNMARKING
+from .._kubeblocks.rules.marks import MarkState
 from .._module import Module
 from .._postgresql.home import move_all_home
 from .._spec.failover import FailoverSpec
@@ -55,7 +55,8 @@ from .rules.unmark import ADOPT, DELETE, check_unmark
 from .stand_in_services import StandInPlan, apply_stand_ins, plan_stand_ins
 from .tokens import create_new_tokens, store_new_tokens
 
-_PAUSE, _ANSWER_SECONDS = 2.0, 20.0
+_PAUSE = 2.0
+_ANSWER_SECONDS = 20.0
 _NO_ANSWER = " (unknown, because it has not answered)"
 _ADVICE = "Check the operator's log, and whether Pods of the control plane can reach the clusters that have returned."
 # After a long cut, TCP only tries the old connections of the members again every two minutes.
@@ -82,7 +83,8 @@ def unmark_contexts(module: Module[FailoverSpec]) -> dict[str, Any]:
     afterwards.
     """
     require_valid_options(module)
-    control_plane, names = make_control_plane_client(module), module.spec.names
+    control_plane = make_control_plane_client(module)
+    names = module.spec.names
     # Former members are stopped before anything else, because they may give old data to clients of the new ones.
     clients = Contexts(module.spec).clients()
     stopped = stop_former_members(module, control_plane, clients, dismiss_member, names)
@@ -182,8 +184,11 @@ def _apply(
     Returns the report of the rollout. If the update fails or the operator does not work, the previous marks are as a
     rule restored, and the error is raised. Orphans that were deleted are not restored.
     """
-    client, release, marks, marked = plan.control_plane, plan.release, dict(plan.state.marks), plan.marked_after
-    unmarking = {name: {**marks.get(name, {}), "state": STATE_UNMARKING} for name in plan.to_unmark}
+    client = plan.control_plane
+    release = plan.release
+    marks = dict(plan.state.marks)
+    marked = plan.marked_after
+    unmarking = {name: {**marks.get(name, {}), "state": MarkState.UNMARKING} for name in plan.to_unmark}
     with roll_back_on_error(plan):
         write_marks(client, release.namespace, marks | unmarking)
         _handle_orphans(plan, orphans)
@@ -237,7 +242,8 @@ def _await_running_members(module: Module[FailoverSpec], contexts: Sequence[str]
 
 def _require_voting_members(plan: FailoverPlan) -> None:
     """Wait until every member in the returned contexts votes, or raise ModuleError after ``members_timeout``."""
-    timeout, sampler = plan.module.spec.members_timeout, _make_patient_sampler(plan.module)
+    timeout = plan.module.spec.members_timeout
+    sampler = _make_patient_sampler(plan.module)
     absent = list[_AbsentVoter]()
 
     def list_waiting() -> list[str]:

@@ -33,7 +33,8 @@ from .patroni.patroni_api import make_authorization, reload
 from .places import API_PORT, GUARD_SOCKET, HELD, HOLD_CHANNEL, HOLD_LOCK, HOLD_SECONDS, STOP, VOLUME
 from .report import MemberReport, format_report
 
-_REACH_SECONDS, _BLOCKED_SECONDS = 2.0, 5.0
+_REACH_SECONDS = 2.0
+_BLOCKED_SECONDS = 5.0
 _REPORT_TIMEOUTS = 2.5  # a whole report may take this many times the timeout of a single answer
 _END_BLOCKERS = """
 SELECT pg_terminate_backend(pid) FROM pg_stat_activity JOIN pg_roles ON pg_roles.oid = usesysid
@@ -117,7 +118,8 @@ def _reach(url: str) -> str:
 
     Nothing secret is sent, so the certificate is not checked.
     """
-    parts, context = urlsplit(url), tls.make_unverified_context()
+    parts = urlsplit(url)
+    context = tls.make_unverified_context()
     connect = partial(HTTPSConnection, context=context) if parts.scheme == "https" else HTTPConnection
     with closing(connect(parts.netloc, timeout=_REACH_SECONDS)) as connection:
         connection.request("GET", parts.path)
@@ -316,7 +318,8 @@ def _time_connection(target: str) -> str:
     The name is resolved before that, because DNS can take longer than the network, and clients seldom ask it.
     """
     host, _colon, port = target.rpartition(":")
-    address, times = socket.getaddrinfo(host.strip("[]"), port, type=socket.SOCK_STREAM)[0][4], []
+    address = socket.getaddrinfo(host.strip("[]"), port, type=socket.SOCK_STREAM)[0][4]
+    times = []
     for _attempt in range(5):
         began = time.monotonic()
         with socket.create_connection((str(address[0]), int(port)), 1.0):
@@ -416,7 +419,8 @@ def await_replay(seconds: float) -> bool:
     """Wait until both other members have replayed what this primary has now, and return whether they did in time."""
     import psycopg2
 
-    end, peers = time.monotonic() + seconds, {*places.list_siblings(places.get_name())} - {places.get_name()}
+    end = time.monotonic() + seconds
+    peers = {*places.list_siblings(places.get_name())} - {places.get_name()}
     with suppress(psycopg2.Error), closing(_connect(2)) as connection:
         cursor = connection.cursor()
         cursor.execute("SELECT pg_current_wal_flush_lsn()")

@@ -57,11 +57,18 @@ from .places import (
 from .session import ServerError, Session, accepts
 from .wal_files import WalError
 
-_REQUEST_BYTES, _REQUEST_SECONDS = 2048, 5
+_REQUEST_BYTES = 2048
+_REQUEST_SECONDS = 5
 # The time between two runs of each of the guard's periodic checks.
-_CERTIFICATE_SECONDS, _PASSWORD_SECONDS, _VOLUME_SECONDS, _HELP_SECONDS, _SESSION_SECONDS = 2.0, 0.5, 2.0, 1.0, 2.0
+_CERTIFICATE_SECONDS = 2.0
+_PASSWORD_SECONDS = 0.5
+_VOLUME_SECONDS = 2.0
+_HELP_SECONDS = 1.0
+_SESSION_SECONDS = 2.0
 # Between two steps of the guard: while something changes, in a primary that works, and in a replica that works.
-_BUSY_SECONDS, _PRIMARY_SECONDS, _REPLICA_SECONDS = 0.08, 0.25, 1.0
+_BUSY_SECONDS = 0.08
+_PRIMARY_SECONDS = 0.25
+_REPLICA_SECONDS = 1.0
 _STUCK_CHECKS = 4  # after a jump of the clock, Patroni calls itself stuck until its next loop
 _logger = logging.getLogger(__name__)
 
@@ -71,7 +78,8 @@ class Guard:
 
     def __init__(self) -> None:
         self.peers = Peers(on_news=self.wake)
-        self.member, self.etcd = Member(self.peers), Etcd(self.peers)
+        self.member = Member(self.peers)
+        self.etcd = Etcd(self.peers)
         self.hooks: set[object] = set()  # the requests in which Patroni waits for a promotion
         self.candidacy = Candidacy(self.member, self.peers, self.etcd, lambda: bool(self.hooks))
         self._routes: Collection[str] = ()
@@ -285,7 +293,9 @@ class _LimitedReader(RawIOBase):
     """
 
     def __init__(self, connection: socket.socket) -> None:
-        self._connection, self._left, self._end = connection, _REQUEST_BYTES, time.monotonic() + _REQUEST_SECONDS
+        self._connection = connection
+        self._left = _REQUEST_BYTES
+        self._end = time.monotonic() + _REQUEST_SECONDS
 
     def readable(self) -> bool:
         """Return True, because ``BufferedReader`` only accepts a stream that says it can be read."""
@@ -353,7 +363,8 @@ class PeerHandler(Handler):
         if not is_signed(self.headers.get(SIGNATURE, ""), b"request", request):
             self.answer(HTTPStatus.UNAUTHORIZED)
             return
-        content, member = json.loads(request), self.guard.member
+        content = json.loads(request)
+        member = self.guard.member
         if content["to"] != get_name():  # its Service leads to the wrong Pod
             self.answer(HTTPStatus.MISDIRECTED_REQUEST)
             return
@@ -371,7 +382,8 @@ class LocalHandler(Handler):
 
     def do_GET(self) -> None:
         """Answer with this member's state in JSON, with the states of the members that it hears in ``others``."""
-        own, others = format_state(self.guard.member.describe()), [*map(format_state, self.guard.list_heard())]
+        own = format_state(self.guard.member.describe())
+        others = [*map(format_state, self.guard.list_heard())]
         self.answer(HTTPStatus.OK, json.dumps({**own, "others": others}).encode())
 
     def do_POST(self) -> None:
@@ -410,7 +422,8 @@ class LocalHandler(Handler):
 class _Threads(socketserver.ThreadingMixIn, socketserver.BaseServer):
     """Serve each connection in a thread of its own, which does not keep the guard from ending."""
 
-    daemon_threads, block_on_close = True, False
+    daemon_threads = True
+    block_on_close = False
 
     def handle_error(self, request: Any, client_address: Any) -> None:
         """Log the exception of a request at the level debug only, in place of printing a traceback."""
@@ -420,7 +433,8 @@ class _Threads(socketserver.ThreadingMixIn, socketserver.BaseServer):
 class PeerServer(_Threads, socketserver.TCPServer):
     """Serve the guard's TCP port with TLS."""
 
-    allow_reuse_address, request_queue_size = True, 128
+    allow_reuse_address = True
+    request_queue_size = 128
 
     def finish_request(self, request: Any, client_address: Any) -> None:
         """Make the TLS handshake, and then handle the requests of this connection.

@@ -38,11 +38,13 @@ def describe_archiving() -> dict[str, Any]:
     ``backup-error`` say why the last attempts have failed, and ``dropped`` names a WAL file that was given up. Keys for
     which nothing is known are missing.
     """
-    times, notes = dict[str, float](), dict[str, Any]()
+    times = dict[str, float]()
+    notes = dict[str, Any]()
     with suppress(OSError):
         survey = json.loads(places.SURVEY.read_text())
         times = {name: seconds for name, seconds in survey["times"].items() if seconds}
-        times["survey"], notes["has_hole"] = places.SURVEY.stat().st_mtime, survey["has_hole"]
+        times["survey"] = places.SURVEY.stat().st_mtime
+        notes["has_hole"] = survey["has_hole"]
     with suppress(OSError):
         times["wal"] = max(times.get("wal", 0), places.ARCHIVED.stat().st_mtime)
     for path in places.ARCHIVE_STATUS.glob("*.ready"):

@@ -32,6 +32,7 @@ def choose_password(account: str, is_accepted: Callable[[str], bool]) -> None:
     ``is_accepted`` tries one password, and is only called if the account has two. If the server accepts neither, the
     last choice stays.
     """
-    passwords, last = list_passwords(account), get_password(account)
+    passwords = list_passwords(account)
+    last = get_password(account)
     if len(passwords) > 1:
         _chosen[account] = next(filter(is_accepted, sorted(passwords, key=last.__ne__)), last)

@@ -12,32 +12,46 @@ from pathlib import Path
 
 from .election.election import MEMBERS
 
-PORT, POOL_PORT, API_PORT, GUARD_PORT = 5432, 6432, 8008, 8009
+PORT = 5432
+POOL_PORT = 6432
+API_PORT = 8008
+GUARD_PORT = 8009
 TEMPORARY = Path("/tmp")  # noqa: S108 - in a container, and gone with it
 PROCESSES = Path("/proc")
 VOLUME = Path("/home/postgres/pgdata")
 # Patroni and PostgreSQL only know DATA, a symbolic link to FILES. It exists while the data is whole: see wrappers.py.
-DATA, FILES = VOLUME / "pgroot/data", VOLUME / "pgroot/files"
+DATA = VOLUME / "pgroot/data"
+FILES = VOLUME / "pgroot/files"
 VOTE = VOLUME / "vote.json"  # outside of the data, which is copied from other members
 # While USED_RESERVE exists, PostgreSQL starts read-only, so that the freed space is not used up again at once.
-RESERVE, USED_RESERVE = VOLUME / "reserve", VOLUME / "reserve-used"
-PROGRAMS, SETTINGS = Path("/opt/kubeblocks/guard"), Path("/opt/kubeblocks/settings")
+RESERVE = VOLUME / "reserve"
+USED_RESERVE = VOLUME / "reserve-used"
+PROGRAMS = Path("/opt/kubeblocks/guard")
+SETTINGS = Path("/opt/kubeblocks/settings")
 # Mounted Secrets, which can change while the Pod runs.
-TLS, ETCD_TLS = Path("/opt/kubeblocks/tls"), Path("/opt/kubeblocks/etcd")
-CA, CERTIFICATE, KEY = TLS / "ca.pem", TLS / "cert.pem", TLS / "key.pem"
-ETCD_CA, ETCD_CLIENT = ETCD_TLS / "ca.pem", ETCD_TLS / "client.pem"
+TLS = Path("/opt/kubeblocks/tls")
+ETCD_TLS = Path("/opt/kubeblocks/etcd")
+CA = TLS / "ca.pem"
+CERTIFICATE = TLS / "cert.pem"
+KEY = TLS / "key.pem"
+ETCD_CA = ETCD_TLS / "ca.pem"
+ETCD_CLIENT = ETCD_TLS / "client.pem"
 VERIFIED = {"PGSSLMODE": "verify-full", "PGSSLROOTCERT": str(CA)}  # variables of libpq
 CONFIGURATION = PROGRAMS / "patroni.json"
 # These three can change while the Pod runs. The last is for PgBouncer.
-BOOTSTRAP, RESERVE_BYTES, POOL_SIZE = SETTINGS / "bootstrap.json", SETTINGS / "reserve-bytes", SETTINGS / "pool-size"
+BOOTSTRAP = SETTINGS / "bootstrap.json"
+RESERVE_BYTES = SETTINGS / "reserve-bytes"
+POOL_SIZE = SETTINGS / "pool-size"
 SHARED_MEMORY = Path("/dev/shm")  # noqa: S108 - a volume of the Pod
 STOP = SHARED_MEMORY / "stop"  # PostgreSQL does not start while it exists. It outlives the container, and not the Pod
 # LEAVING exists while this member says that it will stop. A playbook touches DISMISSED before it deletes the Pod.
-LEAVING, DISMISSED = SHARED_MEMORY / "leaving", SHARED_MEMORY / "dismissed"
+LEAVING = SHARED_MEMORY / "leaving"
+DISMISSED = SHARED_MEMORY / "dismissed"
 STOP_SECONDS = 60  # in which Patroni and PostgreSQL must stop
 COPY_ERROR = TEMPORARY / "copy-error"  # why the last copy of the primary's data has failed
 # These only exist in a database with backups. STORE_SETTINGS can change while the Pod runs.
-RCLONE, STORE_SETTINGS = Path("/opt/kubeblocks/tools/rclone"), Path("/opt/kubeblocks/store/settings.json")
+RCLONE = Path("/opt/kubeblocks/tools/rclone")
+STORE_SETTINGS = Path("/opt/kubeblocks/store/settings.json")
 # This variable has the member's name, and is only set with backups. Patroni hides its own variables from PostgreSQL.
 MEMBER_VARIABLE = "ARCHIVING_MEMBER"
 ARCHIVE_STATUS = FILES / "pg_wal/archive_status"
@@ -47,21 +61,27 @@ ARCHIVED, ARCHIVE_ERROR, BACKUP_ERROR, DROPPED, SURVEY = (
     SHARED_MEMORY / name for name in ("archived", "archive-error", "backup-error", "dropped", "survey")
 )
 # RESTORE_SOURCE exists until a restore is finished.
-RESTORE_SOURCE, RESTORE_RESULT = SETTINGS / "restore.json", VOLUME / "restored.json"
+RESTORE_SOURCE = SETTINGS / "restore.json"
+RESTORE_RESULT = VOLUME / "restored.json"
 # The names of the process that waits in place of Patroni: for the end of STOP, and after Patroni has refused the data.
-HELD, REFUSED = "held", "refused"
+HELD = "held"
+REFUSED = "refused"
 PATRONI_FILE = TEMPORARY / "patroni.yml"
 SERVICE_FILE = TEMPORARY / "pg_service.conf"  # the timeouts of Patroni's sessions
 SERVICE = {"PGSERVICEFILE": str(SERVICE_FILE), "PGSERVICE": "patroni"}  # the variables that make libpq read it
 GUARD_SOCKET = TEMPORARY / "guard.socket"
 # Passwords for the primary that this member has voted for: of the WAL receiver, and of pg_basebackup and pg_rewind.
-STREAM_PASSWORD, COPY_PASSWORD = TEMPORARY / "stream.pgpass", TEMPORARY / "copy.pgpass"
+STREAM_PASSWORD = TEMPORARY / "stream.pgpass"
+COPY_PASSWORD = TEMPORARY / "copy.pgpass"
 REWINDER, POOLER, EXPORTER = "rewinder", "pooler", "exporter"  # the roles of pg_rewind, PgBouncer and the exporter
 OUTSIDERS = ("postgres", POOLER, EXPORTER)  # the roles whose passwords no member gets
-POOL_USERS, POOL_SETTINGS = TEMPORARY / "users.txt", TEMPORARY / "pool.ini"
+POOL_USERS = TEMPORARY / "users.txt"
+POOL_SETTINGS = TEMPORARY / "pool.ini"
 PEERS_VARIABLE = "PEERS"  # in a pooler, this variable has the DNS name of all poolers in its cluster
 # How a primary that stops lets the poolers pause, and how long it waits for their transactions. See pooler.py.
-HOLD_CHANNEL, HOLD_LOCK, HOLD_SECONDS = "kubeblocks_hold", 7742356437364736613, 3
+HOLD_CHANNEL = "kubeblocks_hold"
+HOLD_LOCK = 7742356437364736613
+HOLD_SECONDS = 3
 # A primary that stops ends the commits that wait for a replica, which makes their rows visible. A retry that has
 # waited for such a row must end first, or it could find the row, and report success for it.
 END_LOCK_WAITERS = "SELECT pg_terminate_backend(pid) FROM pg_stat_get_activity(NULL) WHERE wait_event_type = 'Lock'"
@@ -76,7 +96,8 @@ FAILOVER_SECONDS = "kubeblocks_failover_seconds"  # a key in Patroni's dynamic c
 DEFAULT_FAILOVER_SECONDS = 3
 # For how many days backups are kept, and the ID of the place in a store for which that holds. They are parameters of
 # the server, because a member that was away gets its parameters from Patroni before anybody runs failback.
-KEEP_DAYS, KEEP_PLACE = "kubeblocks.backup_keep_days", "kubeblocks.backup_place"
+KEEP_DAYS = "kubeblocks.backup_keep_days"
+KEEP_PLACE = "kubeblocks.backup_place"
 
 
 def list_siblings(pod: str) -> list[str]:
@@ -119,7 +140,8 @@ def list_etcd_hosts() -> dict[str, str]:
     The value is an empty string if that cluster has no member. The etcd member in this Pod's cluster is the first
     entry.
     """
-    hosts, members = os.environ["PATRONI_ETCD3_HOSTS"].split(","), list_siblings(get_name())
+    hosts = os.environ["PATRONI_ETCD3_HOSTS"].split(",")
+    members = list_siblings(get_name())
     neighbours = dict.fromkeys(hosts, "") | dict(zip(hosts, members, strict=False))
     return dict(sorted(neighbours.items(), key=lambda pair: pair[1] != get_name()))
 

@@ -154,7 +154,9 @@ class Server:
         self._probe_began: float | None = None
         self._next_control = 0.0
         self._read = ("", 0)  # a run, and up to where its WAL has been read
-        self._receiver, self._message, self._received = _Change(), _Change(), _Change()
+        self._receiver = _Change()
+        self._message = _Change()
+        self._received = _Change()
 
     def observe(self) -> Observation:
         """Find out the present role and position of the server, keep them in ``seen``, and return them.

@@ -34,7 +34,10 @@ from .places import FILES
 
 _WAL = FILES / "pg_wal"
 _SEGMENTS, _HISTORIES = 24 * "[0-9A-F]", "????????.history"  # patterns for the names of files
-_PAGE_BYTES, _PAGE_HEADER_BYTES, _SEGMENT_HEADER_BYTES, _ALIGNMENT = 8192, 24, 40, 8
+_PAGE_BYTES = 8192
+_PAGE_HEADER_BYTES = 24
+_SEGMENT_HEADER_BYTES = 40
+_ALIGNMENT = 8
 _PLACEHOLDER = "# No member has written this timeline, as far as this one knows.\n"
 # What pg_waldump prints.
 _NO_RECORD = "could not find a valid record"

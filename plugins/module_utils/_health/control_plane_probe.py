@@ -57,7 +57,8 @@ def start_control_plane_probe(
     it, or if the cluster is not the recorded control plane. In those cases, and if the Pod does not start, the yielded
     probe has the reason in ``unavailable``.
     """
-    spec, namespace = module.spec, module.spec.operator_namespace
+    spec = module.spec
+    namespace = module.spec.operator_namespace
     if module.check_mode or spec.in_cluster != "always":
         yield ControlPlaneProbe("check mode creates no Pods" if module.check_mode else "creating Pods is disabled")
         return

@@ -129,10 +129,12 @@ def check_members(module: Module, spec: MembersSpec, known: MembersState | None 
             return [*state.problems, f"KubeBlocks reports phase {state.phase or 'unknown'}"]
         return list(state.problems)
 
-    subject, began = f"{spec.component or 'database'} {spec.key}", time.monotonic()
+    subject = f"{spec.component or 'database'} {spec.key}"
+    began = time.monotonic()
     timeout = spec.wait_timeout if is_waiting else 0
     missing_at_end = wait_until(missing, timeout, module.display, subject=subject, pause=spec.wait_sleep)
-    seconds, (state,) = time.monotonic() - began, states
+    seconds = time.monotonic() - began
+    (state,) = states
     key = spec.key
     alarms = state.engine.find_alarms(key, state.samples)  # they are reported, but not waited for
     problems = [*state.problems, *(alarm.advice for alarm in alarms)]

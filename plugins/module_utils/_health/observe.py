@@ -55,7 +55,11 @@ class HealthReport:
     @property
     def unreachable(self) -> list[str]:
         """Return the contexts whose API server is down according to their verdict, ``API_DOWN`` or ``DEAD``."""
-        return [name for name, verdict in self.verdicts.items() if verdict.verdict in (rules.API_DOWN, rules.DEAD)]
+        return [
+            name
+            for name, verdict in self.verdicts.items()
+            if verdict.verdict in (rules.Health.API_DOWN, rules.Health.DEAD)
+        ]
 
     @property
     def unreachable_from_host(self) -> list[str]:
@@ -71,7 +75,7 @@ class HealthReport:
 
     def assume_dead(self, dead: Sequence[str]) -> HealthReport:
         """Return the report as it would be if these contexts and their members were dead, for a simulation."""
-        assumed = rules.Verdict(rules.DEAD, "it is assumed to be dead")
+        assumed = rules.Verdict(rules.Health.DEAD, "it is assumed to be dead")
         verdicts = {context: assumed if context in dead else verdict for context, verdict in self.verdicts.items()}
         members = {key: [assume_lost(member, dead) for member in listed] for key, listed in self.members.items()}
         return replace(self, verdicts=verdicts, members=members)
@@ -134,9 +138,13 @@ def _take_samples(
 
     Each change of a verdict is displayed.
     """
-    spec, samples, shown = module.spec, list[HealthSample](), dict[str, str]()
+    spec = module.spec
+    samples = list[HealthSample]()
+    shown = dict[str, rules.Health]()
     # The window starts here: if it started earlier, a slow first sample would make it too short.
-    began, pause, seconds = time.monotonic(), _get_pause(spec), 0.0
+    began = time.monotonic()
+    pause = _get_pause(spec)
+    seconds = 0.0
     while True:
         samples.append(sampler.sample(seconds, samples[-1]["databases"] if samples else databases, probe))
         verdicts = _get_verdicts(sampler.contexts, spec, samples)
@@ -177,7 +185,8 @@ def is_complete(
 
 def _get_verdicts(contexts: Contexts, spec: HealthSpec, samples: list[HealthSample]) -> dict[str, rules.Verdict]:
     """Return the verdict on each data plane, from the samples that were taken so far."""
-    databases, problems = samples[-1]["databases"], samples[-1]["problems"]
+    databases = samples[-1]["databases"]
+    problems = samples[-1]["problems"]
     verdicts = {
         context: rules.determine_verdict(
             context,
@@ -198,7 +207,7 @@ def _explain_unknown(verdict: rules.Verdict, problem: str) -> rules.Verdict:
 
     An expired credential is such a ``problem``. Other verdicts are returned unchanged.
     """
-    if verdict.verdict != rules.UNKNOWN or not problem:
+    if verdict.verdict != rules.Health.UNKNOWN or not problem:
         return verdict
     return replace(verdict, message=f"{verdict.message}. From this host: {problem}")
 

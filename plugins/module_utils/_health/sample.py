@@ -115,7 +115,8 @@ class HealthSampler:
         whose members are queried. ``probe`` is the Pod in the control plane. A context that fails or is too slow raises
         no error, and is named in the ``problems`` of the sample.
         """
-        control, seconds = self.contexts.control, get_sample_timeout(previous, self.contexts)
+        control = self.contexts.control
+        seconds = get_sample_timeout(previous, self.contexts)
         deadline = time.monotonic() + seconds
         direct: dict[str, dict[str, Any]] = {}  # results of the API servers, even if the Pods behind them are too slow
         # API servers that respond, also if they do not accept the credential, or take long for other requests.

@@ -259,7 +259,8 @@ def _is_same_chart(recorded: Mapping[str, Any], ref: str, version: str | None) -
     A published version never changes. The files in a directory can change, so they are compared. Helm does not record
     the files of subcharts, so a directory with subcharts never counts as the same chart.
     """
-    folder, metadata = Path(ref).expanduser(), recorded["metadata"]
+    folder = Path(ref).expanduser()
+    metadata = recorded["metadata"]
     if not folder.exists():
         is_published = "/" not in ref or ref.startswith("oci://")
         return is_published and (metadata["name"], metadata["version"]) == (folder.name, version)

@@ -45,7 +45,8 @@ def get_seconds_left(pem: bytes, choose: Callable[[Sequence[float]], float] = mi
 
 CA_DAYS = 3650
 # A certificate or a token is renewed when this share of its life is left. With the second share, status fails.
-RENEWAL_SHARE, OVERDUE_SHARE = 0.5, 0.25
+RENEWAL_SHARE = 0.5
+OVERDUE_SHARE = 0.25
 _CLOCK_TOLERANCE = datetime.timedelta(days=1)  # the clocks of other clusters may be behind
 _PEM = re.compile(r"-----BEGIN CERTIFICATE-----([A-Za-z0-9+/=\s]+)-----END CERTIFICATE-----")
 
@@ -206,7 +207,8 @@ def select_chain(text: str) -> str:
     Companies hand out files with several roots, in any order.
     """
     rest = split_certificates(text)
-    chain, rest = rest[:1], rest[1:]
+    chain = rest[:1]
+    rest = rest[1:]
     while issuer := next((each for each in rest if is_signed_by(chain[-1].encode(), each.encode())), ""):
         chain.append(issuer)
         rest.remove(issuer)
@@ -219,7 +221,8 @@ def find_handshake_problem(certificates_and_key: str, trusted: str) -> str:
     Both the server and the client present ``certificates_and_key``, and trust the CAs in ``trusted``. Both texts are
     PEM. Host names are not checked.
     """
-    connections, pipes = [], [ssl.MemoryBIO(), ssl.MemoryBIO()]
+    connections = []
+    pipes = [ssl.MemoryBIO(), ssl.MemoryBIO()]
     try:
         for protocol in (ssl.PROTOCOL_TLS_CLIENT, ssl.PROTOCOL_TLS_SERVER):
             context = ssl.SSLContext(protocol)
@@ -369,7 +372,8 @@ def _get_common_name(certificate: Any) -> str:
 
 def _encode_public_key(key: Any) -> bytes:
     """Return a public key as DER, so that two keys can be compared."""
-    kind, form = serialization.Encoding.DER, serialization.PublicFormat.SubjectPublicKeyInfo
+    kind = serialization.Encoding.DER
+    form = serialization.PublicFormat.SubjectPublicKeyInfo
     return bytes(key.public_bytes(kind, form))
 
 
@@ -380,5 +384,6 @@ def _encode_certificate(certificate: Any) -> bytes:
 
 def _encode_private_key(key: Any) -> bytes:
     """Return a private key as unencrypted PEM in OpenSSL's traditional format."""
-    form, clear = serialization.PrivateFormat.TraditionalOpenSSL, serialization.NoEncryption()
+    form = serialization.PrivateFormat.TraditionalOpenSSL
+    clear = serialization.NoEncryption()
     return bytes(key.private_bytes(serialization.Encoding.PEM, form, clear))

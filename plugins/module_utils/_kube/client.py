@@ -405,7 +405,8 @@ class Client:
 
     def _send_with_retries(self, method: str, url: str, headers: dict[str, str], body: bytes | None) -> Response:
         """Send a request, repeat it after temporary errors within the timeout, and return the last response."""
-        deadline, is_first_read = time.monotonic() + self.config.timeout, method == "GET"
+        deadline = time.monotonic() + self.config.timeout
+        is_first_read = method == "GET"
         timeout = urllib3.Timeout(connect=min(5.0, self.config.timeout), read=self.config.timeout)
 
         def send() -> Response:

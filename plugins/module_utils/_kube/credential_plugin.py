@@ -34,7 +34,8 @@ class _PluginError(Exception):
 
     def __init__(self, reason: str, hint: str = "") -> None:
         super().__init__(reason)
-        self.reason, self.hint = reason, hint
+        self.reason = reason
+        self.hint = hint
 
 
 @dataclass
@@ -90,9 +91,11 @@ class CredentialPlugin:
             # If another context of this user has just tried, its result counts for this one, too.
             if not credential.is_valid() and credential.runs == runs:
                 try:
-                    credential.status, credential.problem = self._parse(self._run(information)), None
+                    credential.status = self._parse(self._run(information))
+                    credential.problem = None
                 except _PluginError as problem:
-                    credential.status, credential.problem = {}, problem
+                    credential.status = {}
+                    credential.problem = problem
                 credential.runs += 1
             if credential.problem:
                 raise self._make_error(credential.problem)

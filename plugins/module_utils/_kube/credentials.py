@@ -37,7 +37,8 @@ def find_renewal_reason(claims: Mapping[str, Any], account_uid: str, now: float)
     owner = claims.get("kubernetes.io", {}).get("serviceaccount", {}).get("uid")
     if owner != account_uid:
         return "it belongs to a deleted ServiceAccount"
-    lifetime, seconds_left = claims["exp"] - claims.get("iat", 0), claims["exp"] - now
+    lifetime = claims["exp"] - claims.get("iat", 0)
+    seconds_left = claims["exp"] - now
     if seconds_left <= 0:
         return "it has expired"
     return "half of its lifetime is over" if seconds_left * 2 < lifetime else ""

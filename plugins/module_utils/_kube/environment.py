@@ -51,7 +51,8 @@ def prepare_task_environment(access: Access, context: str, folder: str) -> dict[
     impersonated.
     """
     if folder:
-        own, others = tempfile.mkdtemp(dir=folder, prefix="python."), os.environ.get("PYTHONPATH", "")
+        own = tempfile.mkdtemp(dir=folder, prefix="python.")
+        others = os.environ.get("PYTHONPATH", "")
         settings = _make_settings(access) | {"PYTHONPATH": others}  # credential plugins must not run _STARTUP again
         Path(own, "sitecustomize.py").write_text(_STARTUP.format(names=_NAMES, settings=settings))
         return {"PYTHONPATH": os.pathsep.join(filter(None, [own, others]))}

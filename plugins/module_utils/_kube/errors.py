@@ -145,7 +145,8 @@ def describe_resource(path: str) -> str:
     rest = parts[2:] if parts[0] == "api" else parts[3:]
     where = ""
     if rest[:1] == ["namespaces"] and len(rest) > 2:
-        where, rest = f" in namespace {rest[1]}", rest[2:]
+        where = f" in namespace {rest[1]}"
+        rest = rest[2:]
     subresource = f"/{rest[2]}" if len(rest) > 2 else ""
     return f"{rest[0]}{subresource}{group}{where}" if rest else path
 

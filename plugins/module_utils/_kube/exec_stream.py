@@ -24,7 +24,10 @@ with suppress(ImportError):  # _execute.execute reports a missing package, and h
 
 _PROTOCOLS = ["v5.channel.k8s.io", "v4.channel.k8s.io"]
 # The first byte of each message is its channel.
-STDIN, STDOUT, STDERR, STATUS = 0, 1, 2, 3
+STDIN = 0
+STDOUT = 1
+STDERR = 2
+STATUS = 3
 _LOG_BYTES = 2**20  # how much of the end of the error output is kept
 
 
@@ -33,7 +36,8 @@ def open_websocket(access: Access, url: str, headers: Mapping[str, str]) -> Any:
 
     ``url`` begins with ``http`` or ``https``. Raises the errors of the package websocket.
     """
-    configuration, proxy = access.configuration, access.choose_proxy()
+    configuration = access.configuration
+    proxy = access.choose_proxy()
     settings = {
         "cert_reqs": ssl.CERT_REQUIRED if configuration.verify_ssl else ssl.CERT_NONE,
         "ca_certs": configuration.ssl_ca_cert,
@@ -64,9 +68,13 @@ class ExecStream:
     """
 
     def __init__(self, connection: Any, context: str, target: str, timeout: float) -> None:
-        self._connection, self._context, self._target, self._timeout = connection, context, target, timeout
+        self._connection = connection
+        self._context = context
+        self._target = target
+        self._timeout = timeout
         self._log = self._status = b""
-        self._end, self._received = math.inf, 0
+        self._end = math.inf
+        self._received = 0
         connection.settimeout(timeout)
         # The limits of size and time also have to hold within a message, which can announce any length.
         frames = connection.frame_buffer
@@ -105,7 +113,8 @@ class ExecStream:
                 return b""
             if kind not in (ABNF.OPCODE_BINARY, ABNF.OPCODE_TEXT) or len(message.data) < 2:
                 continue
-            channel, data = message.data[0], bytes(message.data[1:])
+            channel = message.data[0]
+            data = bytes(message.data[1:])
             if channel == STDOUT:
                 return data
             if channel == STDERR:

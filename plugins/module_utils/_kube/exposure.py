@@ -16,19 +16,19 @@ from itertools import chain
 from .._findings.finding import Finding, Severity
 from .._report import shorten_list
 
-INTERNAL, INTERNET = "internal", "internet"
-SCOPES = (INTERNAL, INTERNET)
-MESH, LOAD_BALANCER, NODE_PORT, NONE = "mesh", "load_balancer", "node_port", "none"
-PEER_EXPOSURES = (MESH, LOAD_BALANCER)
+INTERNAL = "internal"
+INTERNET = "internet"
+MESH = "mesh"
+LOAD_BALANCER = "load_balancer"
+NODE_PORT = "node_port"
+NONE = "none"
 CLIENT_EXPOSURES = (NONE, NODE_PORT, LOAD_BALANCER, MESH)
 GLOBAL_SERVICE = {"service.cilium.io/global": "true"}
-PLAIN_HTTP, CLIENT_PORT_ON_INTERNET, ONE_LOAD_BALANCER, NO_VKE_SUBNET, OTHER_CLOUD = (
-    "exposure.plain_internet",
-    "exposure.client_port_internet",
-    "exposure.one_load_balancer",
-    "exposure.vke_subnet",
-    "exposure.other_cloud",
-)
+PLAIN_HTTP = "exposure.plain_internet"
+CLIENT_PORT_ON_INTERNET = "exposure.client_port_internet"
+ONE_LOAD_BALANCER = "exposure.one_load_balancer"
+NO_VKE_SUBNET = "exposure.vke_subnet"
+OTHER_CLOUD = "exposure.other_cloud"
 _KEY = "service.beta.kubernetes.io/"
 _GKE = "networking.gke.io/"
 VKE_SUBNET = f"{_KEY}volcengine-loadbalancer-subnet-id"

@@ -13,7 +13,8 @@ from .._spec.network import MetallbSpec
 from .networks import complete_range
 from .ownership import OWN_LABELS
 
-V1, V2 = "metallb.io/v1beta1", "metallb.io/v1beta2"
+V1 = "metallb.io/v1beta1"
+V2 = "metallb.io/v1beta2"
 # Options whose fields in MetalLB are not simply the same name in camel case.
 _FIELDS = {
     "my_asn": "myASN",

@@ -9,7 +9,8 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from typing import Any
 
-API_VERSION, KIND = "networking.k8s.io/v1", "NetworkPolicy"
+API_VERSION = "networking.k8s.io/v1"
+KIND = "NetworkPolicy"
 Policy = Mapping[str, Any]
 
 
@@ -37,7 +38,8 @@ def is_selected(selector: Mapping[str, Any], labels: Mapping[str, str]) -> bool:
 
 def _matches(expression: Mapping[str, Any], labels: Mapping[str, str]) -> bool:
     """Return whether these labels satisfy one entry of ``matchExpressions``."""
-    key, operator = str(expression["key"]), str(expression["operator"])
+    key = str(expression["key"])
+    operator = str(expression["operator"])
     if operator in ("Exists", "DoesNotExist"):
         return (key in labels) is (operator == "Exists")
     return (labels.get(key) in (expression.get("values") or [])) is (operator == "In")

@@ -36,7 +36,8 @@ def is_tolerated(taint: Mapping[str, Any], tolerations: Iterable[Mapping[str, An
 
 def count_usable_nodes(nodes: Iterable[Mapping[str, Any]], spec: Mapping[str, Any]) -> int:
     """Count the Nodes that match the node selector in the spec of a Pod, and whose taints the Pod tolerates."""
-    selector, tolerations = spec.get("nodeSelector") or {}, spec.get("tolerations") or []
+    selector = spec.get("nodeSelector") or {}
+    tolerations = spec.get("tolerations") or []
     return sum(
         selector.items() <= (node["metadata"].get("labels") or {}).items()
         and all(is_tolerated(taint, tolerations) for taint in node["spec"].get("taints") or [])

@@ -43,7 +43,8 @@ def query_all(
     end = time.monotonic() + deadline
     for thread in threads:
         thread.join(max(0.0, end - time.monotonic()))
-    completed, failed = dict(answers), dict(problems)
+    completed = dict(answers)
+    failed = dict(problems)
     late = TimeoutError(f"timeout after {deadline:g} s")
     return (
         {key: completed[key] for key in pending if key in completed},
@@ -56,7 +57,8 @@ def run_limited(call: Callable[[], Answer], seconds: float) -> Answer:
 
     Raises the exception of the function, or TimeoutError. After a timeout, the thread goes on as a daemon.
     """
-    answers, problems = list[Answer](), list[Exception]()
+    answers = list[Answer]()
+    problems = list[Exception]()
 
     def work() -> None:
         try:

@@ -20,7 +20,8 @@ def make_template(
     ``settings`` replace fields of ``spec``. The labels and annotations in ``metadata`` are ours, and no setting
     replaces them, because Services and Deployments find the Pod by them.
     """
-    added, own = settings.get(METADATA, {}), metadata or {}
+    added = settings.get(METADATA, {})
+    own = metadata or {}
     fields = {name: value for name, value in settings.items() if name != METADATA}
     merged = {kind: {**added.get(kind, {}), **own.get(kind, {})} for kind in sorted({*added, *own})}
     return {"metadata": merged, "spec": {**spec, **fields}}

@@ -94,7 +94,8 @@ WITHOUT_SIDECAR = {
     "labels": {"sidecar.istio.io/inject": "false", "kuma.io/sidecar-injection": "disabled"},
     "annotations": {"linkerd.io/inject": "disabled", "consul.hashicorp.com/connect-inject": "false"},
 }
-PROBE_CONTAINER, PROBE_PREFIX = "probe", "kubeblocks-multicluster-probe-"
+PROBE_CONTAINER = "probe"
+PROBE_PREFIX = "kubeblocks-multicluster-probe-"
 _DEFAULT_DEADLINE = 40  # seconds that the Pod may run, unless the caller waits longer
 _IMAGE_ERRORS = ("ErrImagePull", "ImagePullBackOff", "InvalidImageName", "ErrImageNeverPull", "RegistryUnavailable")
 

@@ -98,7 +98,8 @@ def get_chart_permissions(objects: Iterable[Mapping[str, Any]], namespace: str) 
     """
     needed: list[Permission] = []
     for body in objects:
-        group, kind = str(body["apiVersion"]).rpartition("/")[0], str(body["kind"])
+        group = str(body["apiVersion"]).rpartition("/")[0]
+        kind = str(body["kind"])
         own = body.get("metadata", {}).get("namespace") or namespace
         where = "" if kind in _CLUSTER_SCOPED or group.endswith(".kubeblocks.io") else own
         verbs = ["get", "create", "patch", "delete"]

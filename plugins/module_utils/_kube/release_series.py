@@ -14,11 +14,18 @@ from .errors import ModuleError
 from .rbac import RBAC_GROUP, Rule
 from .versions import is_full_version, parse_minor
 
-APPS, WORKLOADS, OPERATIONS = "apps.kubeblocks.io/v1", "workloads.kubeblocks.io/v1", "operations.kubeblocks.io/v1alpha1"
+APPS = "apps.kubeblocks.io/v1"
+WORKLOADS = "workloads.kubeblocks.io/v1"
+OPERATIONS = "operations.kubeblocks.io/v1alpha1"
 # The features that a release series may lack, in the words that messages use.
-TLS, POSTGRESQL, REPAIR, RESTORE, TAKEOVER = "TLS", "PostgreSQL", "repair", "restore", "a new control plane"
+TLS = "TLS"
+POSTGRESQL = "PostgreSQL"
+REPAIR = "repair"
+RESTORE = "restore"
+TAKEOVER = "a new control plane"
 METRICS = "metrics"
-ETCD_SETTINGS, POD_SETTINGS = "another version or other settings of etcd", "settings for the Pods of members"
+ETCD_SETTINGS = "another version or other settings of etcd"
+POD_SETTINGS = "settings for the Pods of members"
 
 
 @dataclass(frozen=True, eq=False)

@@ -67,7 +67,9 @@ def read_pages(read_page: Callable[[dict[str, str]], Any]) -> list[dict[str, Any
     pages are requested. Passes on the ApiError of ``read_page``, and raises ResponseLimitError if the list does not
     end.
     """
-    query, items, end = {"limit": str(_PAGE)}, list[dict[str, Any]](), time.monotonic() + _LIST_SECONDS
+    query = {"limit": str(_PAGE)}
+    items = list[dict[str, Any]]()
+    end = time.monotonic() + _LIST_SECONDS
     while time.monotonic() < end:
         try:
             page = read_page(query) or {}

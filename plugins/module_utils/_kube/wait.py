@@ -24,11 +24,13 @@ def wait_until(
     Whenever the texts change, ``display`` gets a line that begins with ``subject``. Between two checks there are
     ``pause`` seconds. With ``back_off``, the pause is at least as long as the last check took.
     """
-    began, shown = time.monotonic(), list[str]()
+    began = time.monotonic()
+    shown = list[str]()
     while True:
         check_began = time.monotonic()
         missing = list(find_missing())
-        took, seconds = time.monotonic() - check_began, time.monotonic() - began
+        took = time.monotonic() - check_began
+        seconds = time.monotonic() - began
         if not missing or seconds >= timeout:
             return missing
         if missing != shown:

@@ -139,7 +139,8 @@ def find_copied_cluster(contexts: Contexts, namespace: str, name: str) -> dict[s
     enough if the inventory has a single data plane. Otherwise the result is None. The labels of Pods are no substitute,
     because anybody could have set them.
     """
-    key, seconds = f"{namespace}/{name}", 3 * contexts.timeout
+    key = f"{namespace}/{name}"
+    seconds = 3 * contexts.timeout
     answers, _problems = query_all(contexts.data, lambda context: list_copies(contexts.client(context)), seconds)
     copies = {context: found[key] for context, found in answers.items() if key in found}
     versions = list_versions(copies)
@@ -192,7 +193,9 @@ def save_copies(module: Module, name: DatabaseName) -> dict[str, Any]:
     copy was missing or outdated. In check mode, nothing is written. A data plane that fails only causes a warning.
     Raises ApiError for the control plane.
     """
-    spec, contexts, control = module.spec, Contexts(module.spec), module.client()
+    spec = module.spec
+    contexts = Contexts(module.spec)
+    control = module.client()
     cluster = control.get(cluster_path(name.namespace, name.name))
     if cluster is None:  # in check mode it may not exist yet
         return {"changed": False, "copies": []}
@@ -214,7 +217,8 @@ def require_unused_name(spec: DatabaseSpec, control: Client, cluster: Mapping[st
     ``cluster.name_taken=ID`` for exactly the objects that were found. The error is also raised if a data plane does not
     respond. Marked contexts are not asked, because the record of marks says what they have.
     """
-    contexts, available = Contexts(spec), list_unmarked(spec, control)
+    contexts = Contexts(spec)
+    available = list_unmarked(spec, control)
     answers, problems = query_all(available, lambda name: list_remains(contexts.client(name), cluster), _SECONDS)
     refusal = f"{control.context}: cannot create Cluster {spec.key}"
     if problems:

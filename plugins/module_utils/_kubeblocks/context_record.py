@@ -73,12 +73,14 @@ def update_record(module: Module[OneContextSpec]) -> dict[str, Any]:
     ApiError. Raises ModuleError before writing if a context leads to another cluster than recorded or expected, if two
     contexts lead to the same cluster, or if a context without an entry does not respond.
     """
-    spec, client = module.spec, module.client()
+    spec = module.spec
+    client = module.client()
     contexts = Contexts(spec, by="name")
     before = read_record(client, spec.operator_namespace) or {}
 
     def query(name: str) -> dict[str, str]:
-        other, recorded = contexts.client(name), before.get(contexts[name].context, {})
+        other = contexts.client(name)
+        recorded = before.get(contexts[name].context, {})
         return {**read_cluster_identity(other), "server": find_recorded_server(other, recorded)}
 
     answers, problems = query_all(contexts, query, _DEADLINE)

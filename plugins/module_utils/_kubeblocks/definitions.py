@@ -44,7 +44,8 @@ def wait_for_definition(module: Module, client: Client, prefix: str, timeout: fl
 
 def _get_phase(body: Mapping[str, Any]) -> str:
     """Return the phase of a ComponentDefinition, or "" while the operator has not seen its latest change."""
-    status, generation = body.get("status", {}), body["metadata"]["generation"]
+    status = body.get("status", {})
+    generation = body["metadata"]["generation"]
     return str(status.get("phase", "")) if status.get("observedGeneration", generation) == generation else ""
 
 

@@ -29,7 +29,8 @@ from .rules.database import OWNER_KINDS
 _INSTANCE_SETS = (OWNER_KINDS["InstanceSet"], "InstanceSet")
 _CLUSTER_LABEL = "app.kubernetes.io/instance"
 _RECONCILE_ANNOTATION = "kubeblocks.io/reconcile"  # KubeBlocks reserves it for this purpose
-_TIMEOUT_SECONDS, _PAUSE_SECONDS = 300.0, 3.0
+_TIMEOUT_SECONDS = 300.0
+_PAUSE_SECONDS = 3.0
 
 
 def await_deletions(module: Module, dismiss: Callable[[Client, str], None]) -> bool:
@@ -80,7 +81,8 @@ def _request_reconciliation(control: Client, clusters: Collection[str]) -> None:
     patch = {"metadata": {"annotations": {_RECONCILE_ANNOTATION: datetime.now(UTC).isoformat()}}}
     for body in control.list(collection_path(*_INSTANCE_SETS), metadata_only=True):
         metadata = body["metadata"]
-        namespace, cluster = metadata["namespace"], (metadata.get("labels") or {}).get(_CLUSTER_LABEL)
+        namespace = metadata["namespace"]
+        cluster = (metadata.get("labels") or {}).get(_CLUSTER_LABEL)
         if metadata.get("deletionTimestamp") and f"{namespace}/{cluster}" in clusters:
             try:
                 control.patch(f"{collection_path(*_INSTANCE_SETS, namespace)}/{metadata['name']}", patch)

@@ -50,7 +50,8 @@ def verify_identity(module: Module[OneContextSpec]) -> None:
     An invalid inventory also causes ModuleError, and a cluster that does not respond can cause ApiError. Without the
     option ``contexts``, nothing is verified.
     """
-    spec, contexts = module.spec, Contexts(module.spec)
+    spec = module.spec
+    contexts = Contexts(module.spec)
     own = spec.context
     if not contexts:
         return
@@ -60,9 +61,11 @@ def verify_identity(module: Module[OneContextSpec]) -> None:
             "kubeblocks_context in the inventory, and not in a play."
         )
     _require_none(own, [each for each in check_inventory(spec.contexts) if each.id in _BLOCKING_FINDINGS])
-    client, note = module.client(), _get_note_path(module)
+    client = module.client()
+    note = _get_note_path(module)
     control = client if own == contexts.control else contexts.client(contexts.control)
-    observed, is_noted = {own: read_cluster_uid(client)}, bool(note and note.exists())
+    observed = {own: read_cluster_uid(client)}
+    is_noted = bool(note and note.exists())
     if control is not client:
         # Once verified, a control plane that does not respond must not keep a data plane from releasing its Lease.
         with suppress(ApiError) if is_noted else nullcontext():
@@ -90,7 +93,8 @@ def describe_identity(module: Module) -> dict[str, Any]:
     ``data_planes`` and ``names``, as the module context_identity_info documents them. This may write files, such as a
     kubeconfig, into the private folder of the run. Raises ApiError.
     """
-    client, contexts = module.client(), Contexts(module.spec)
+    client = module.client()
+    contexts = Contexts(module.spec)
     return {
         "context": client.config.context,
         "kubeconfig": write_portable_kubeconfig(client.config, module.private_folder),
@@ -128,7 +132,8 @@ def _check_record(module: Module, client: Client, control: Client, known: Mappin
     that are not marked. Raises ModuleError if a context leads to another cluster than recorded, if two contexts lead to
     the same cluster, or if a data plane belongs to another control plane.
     """
-    contexts, namespace = Contexts(module.spec), module.spec.operator_namespace
+    contexts = Contexts(module.spec)
+    namespace = module.spec.operator_namespace
     data = read_record_data(control, namespace)
     _require_none(client.context, check_format(control.context, data.get("format", FORMAT)))
     record = parse_record(control.context, namespace, data)
@@ -138,7 +143,8 @@ def _check_record(module: Module, client: Client, control: Client, known: Mappin
         names = [context for context in contexts.data if context not in marked]
         answers = _read_data_planes(contexts, names, path, unrecorded=record is None)
     else:
-        names, answers = [], {client.context: (known[client.context], get_control_plane_uid(client.get(path)))}
+        names = []
+        answers = {client.context: (known[client.context], get_control_plane_uid(client.get(path)))}
     uids = {contexts.control: known[contexts.control]} | {context: uid for context, (uid, _named) in answers.items()}
     planes = {context: entry.plane for context, entry in contexts.items()}
     observed = {context: {"context": context, "uid": uid} for context, uid in uids.items()}

@@ -31,11 +31,13 @@ from typing import Any, NamedTuple
 
 Body = dict[str, Any]  # an object of Kubernetes
 # A key of the ConfigMap is the name of a member with one of these suffixes. Playbooks write PAUSED, with their reason.
-SAVED, PAUSED = ".json", ".paused"
+SAVED = ".json"
+PAUSED = ".paused"
 OPERATOR_SECONDS = 15.0  # the keeper waits so long, so that the operator can create a missing Pod first
 LOG_FORMAT = "%(asctime)s %(levelname)s: %(message)s"
 _LONGEST_WAIT_SECONDS = 900.0
-_ROUND_SECONDS, _REQUEST_SECONDS = 3.0, 10.0
+_ROUND_SECONDS = 3.0
+_REQUEST_SECONDS = 10.0
 _ACCOUNT = Path("/var/run/secrets/kubernetes.io/serviceaccount")
 ROLE_LABEL = "kubeblocks.io/role"  # it says whether the member led when the Pod was saved
 # These belong to one run of a Pod. The API server refuses them in a new one, or they would tie it to its old node.
@@ -174,7 +176,8 @@ class Api:
         """
         kind = "application/merge-patch+json" if method == "PATCH" else "application/json"
         headers = {"Authorization": f"Bearer {(_ACCOUNT / 'token').read_text()}", "Content-Type": kind}
-        connection, self._connection = self._connection or self._connect(), None
+        connection = self._connection or self._connect()
+        self._connection = None
         try:
             connection.request(method, f"{self._root}/{path}", json.dumps(body) if body else None, headers)
             response = connection.getresponse()

@@ -76,7 +76,8 @@ def update_keepers(module: Module[KeepersSpec], databases: Sequence[Database]) -
     """
     if not databases:
         return summarize_steps([])
-    image, settings = module.spec.image, make_pod_settings(module.spec)
+    image = module.spec.image
+    settings = make_pod_settings(module.spec)
     restores = read_present_restores(module.client(), module.spec.operator_namespace)
     clients = connect_unmarked(module).values()
     places = [(client, each) for each in databases for client in clients if each.members_in(client.context)]
@@ -273,7 +274,8 @@ def delete_keeper(client: Client, database: Database) -> None:
 
     The keeper's Pod loses its rights at once. Raises ApiError.
     """
-    namespace, name = database.namespace, get_keeper_name(database)
+    namespace = database.namespace
+    name = get_keeper_name(database)
     for kind in KINDS:
         body = client.get(_get_path(kind, namespace, name))
         if body and KEEPER_LABEL in (body["metadata"].get("labels") or {}):

@@ -69,7 +69,8 @@ def update_links(module: Module, clients: Mapping[str, Client], links: Sequence[
     ``objects`` and ``diff``. In check mode, nothing is written or awaited. Raises ApiError, and ModuleError if an
     object is foreign or an address is missing after the option ``wait_timeout``.
     """
-    changes, local = list[Change](), [link for link in links if link.context in clients]
+    changes = list[Change]()
+    local = [link for link in links if link.context in clients]
 
     def find_missing() -> list[str]:
         objects = read_objects(clients, links)

@@ -25,7 +25,7 @@ from .operator import (
     get_operator_contexts,
     list_operator_deployments,
 )
-from .rules.marks import STATE_MARKING, STATE_UNMARKING
+from .rules.marks import MarkState
 
 MARKS_CONFIG_MAP = "kubeblocks-multicluster-marks"
 _MAX_HISTORY = 20  # past events that are kept
@@ -52,7 +52,7 @@ def get_active_marks(marks: Marks) -> list[str]:
 
     These contexts must count as marked, whatever the operator's arguments say.
     """
-    return [context for context, entry in marks.items() if entry["state"] != STATE_UNMARKING]
+    return [context for context, entry in marks.items() if entry["state"] != MarkState.UNMARKING]
 
 
 def get_unavailable_contexts(marks: Marks, deployments: Sequence[Mapping[str, Any]]) -> list[str]:
@@ -69,7 +69,7 @@ def get_contexts_to_disable(marks: Marks, deployments: Sequence[Mapping[str, Any
     These are the unavailable contexts, except those whose failover was interrupted before it changed the operator. The
     evidence of such a failover is old, and the cluster may have recovered. Only a new failover may complete it.
     """
-    finished = {context: entry for context, entry in marks.items() if entry["state"] != STATE_MARKING}
+    finished = {context: entry for context, entry in marks.items() if entry["state"] != MarkState.MARKING}
     return get_unavailable_contexts(finished, deployments)
 
 
@@ -173,7 +173,8 @@ def decode_marks(config_map: Mapping[str, Any]) -> tuple[Marks, list[Any]]:
 
     Raises ValueError, KeyError, TypeError, AttributeError, OSError or EOFError if the content is invalid.
     """
-    data, compressed = config_map.get("data") or {}, (config_map.get("binaryData") or {}).get("marks.gz")
+    data = config_map.get("data") or {}
+    compressed = (config_map.get("binaryData") or {}).get("marks.gz")
     text = gzip.decompress(base64.b64decode(compressed)) if compressed else data.get("marks", "{}")
     marks = {context: {**entry, "state": str(entry["state"])} for context, entry in json.loads(text).items()}
     return marks, json.loads(data.get("history", "[]"))

@@ -72,7 +72,8 @@ def query_member(
     if not all(is_host(address) for address in (sample["address"], sample["node_address"]) if address):
         sample["address"] = sample["node_address"] = ""
         sample["phase"] = "its cluster reports something that is no address"
-    namespace, name = pod["metadata"]["namespace"], pod["metadata"]["name"]
+    namespace = pod["metadata"]["namespace"]
+    name = pod["metadata"]["name"]
     if sample["phase"] == "Terminating" and is_evicted(pod, container):
         with suppress(ApiError):  # it has just stopped, or its node is lost
             if state := ask(client, namespace, name, timeout):

@@ -29,7 +29,8 @@ def find_missing_objects(
     person accepts it. Raises ApiError for the control plane.
     """
     objects, _errors = query_all(clients, lambda context: _list_objects(clients[context], database), _SECONDS)
-    owners, clusters = read_owners(control, database), len({*map(database.get_context, database.pods)})
+    owners = read_owners(control, database)
+    clusters = len({*map(database.get_context, database.pods)})
     copies, doubts = plan_copies(
         objects, owners, clusters, module.spec.accept, has_unique_services=database.has_unique_services
     )

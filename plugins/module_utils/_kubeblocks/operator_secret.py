@@ -156,7 +156,8 @@ def update_credentials(module: Module[OperatorContextsSpec]) -> dict[str, Any]:
 
 def _update(module: Module[OperatorContextsSpec]) -> dict[str, Any]:
     """Make one attempt at ``update_credentials``, which raises ApiError if the Secret changes meanwhile."""
-    spec, client = module.spec, module.client()
+    spec = module.spec
+    client = module.client()
     contexts = Contexts(spec)
     observed = read_operator_secret(client, spec.operator_namespace, spec.secret)
     values = decode_secret(observed)
@@ -165,14 +166,13 @@ def _update(module: Module[OperatorContextsSpec]) -> dict[str, Any]:
     record = read_record(client, spec.operator_namespace) or {}
 
     def update(context: str) -> dict[str, Any]:
-        recorded, token = record.get(context, {}), values.get(token_key(context), "")
+        recorded = record.get(context, {})
+        token = values.get(token_key(context), "")
         return _make_entry(module, contexts.client(context), contexts[context], token, own_uid, recorded)
 
     answers, problems = query_all(contexts.data, update, _DEADLINE)
-    marks, deployments = (
-        read_marks(client, spec.operator_namespace),
-        list_operator_deployments(client, spec.operator_namespace),
-    )
+    marks = read_marks(client, spec.operator_namespace)
+    deployments = list_operator_deployments(client, spec.operator_namespace)
     # The operator does not start if an entry is missing.
     unavailable = [name for name in get_unavailable_contexts(marks, deployments) if name in problems]
     for context, entry in read_entries(values, unavailable).items():
@@ -238,7 +238,8 @@ def _make_entry(
     "". ``own_uid`` is the UID of the control plane, in case this data plane is the same cluster.
     """
     spec = module.spec
-    namespace, account = spec.operator_namespace, spec.service_account
+    namespace = spec.operator_namespace
+    account = spec.service_account
     account_body = client.get(service_account_path(namespace, account))
     if account_body is None and not module.check_mode:
         raise ModuleError(

@@ -167,7 +167,8 @@ def _get_keeper_permissions(namespace: str) -> list[Permission]:
     """Return what it takes to write the objects of keepers in this namespace, and to grant them their rights."""
     needed = [replace(each, namespace=namespace) for each in expand_rules(keepers.make_rules())]
     for kind, api_version in keepers.KINDS.items():
-        group, resource = api_version.rpartition("/")[0], KINDS[api_version, kind][0]
+        group = api_version.rpartition("/")[0]
+        resource = KINDS[api_version, kind][0]
         needed += make_permissions(group, resource, ("get", "create", "patch", "delete"), namespace=namespace)
     return needed
 

@@ -48,7 +48,8 @@ def finish_deletion(module: Module[DeclaredSpec], cluster: Mapping[str, Any]) ->
     To lift DoNotTerminate, this writes the option ``termination_policy`` to the Cluster, except in check mode. The
     operator then deletes the database. Nothing happens for a Cluster that is not being deleted.
     """
-    metadata, policy = cluster["metadata"], module.spec.termination_policy
+    metadata = cluster["metadata"]
+    policy = module.spec.termination_policy
     if not metadata.get("deletionTimestamp"):
         return
     key = f"{metadata['namespace']}/{metadata['name']}"

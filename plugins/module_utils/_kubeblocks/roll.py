@@ -17,7 +17,7 @@ from .._kube.objects import collection_path
 from .._kube.wait import wait_until
 from .._module import Module
 from .rules.database import Database
-from .rules.roll import MOVE_LEADER, REFUSE, WAIT, RollMember, RollView, Step, choose_step
+from .rules.roll import Action, RollMember, RollView, Step, choose_step
 
 STUCK_SECONDS = 20.0  # a member that only restarts is back sooner
 _LOST_SECONDS = 30.0  # a cluster that is unreachable for so long ends the run, so that failover can take the Lease
@@ -43,7 +43,10 @@ class Roll(ABC):
     def __init__(
         self, module: Module, database: Database, clients: Mapping[str, Client], lock: Callable[[], object] = bool
     ) -> None:
-        self.module, self.database, self.clients, self.lock = module, database, clients, lock
+        self.module = module
+        self.database = database
+        self.clients = clients
+        self.lock = lock
         self.replaced: list[str] = []
         self.is_new = False  # the database has no clients yet, so nobody waits for a failover
         self._since: dict[str, float] = {}  # "POD UID", or "" for any cluster → since when it fails (monotonic clock)
@@ -88,15 +91,16 @@ class Roll(ABC):
         while (step := self._await_step()).member:
             member = step.member
             counts[member.pod] += 1
-            if step.kind == REFUSE or counts[member.pod] > _MOST_STEPS:
+            if step.kind == Action.REFUSE or counts[member.pod] > _MOST_STEPS:
                 why = f"{step.missing[0]}. Run failback first" if step.missing else _NO_EFFECT
                 raise ModuleError(f"{self.database.key}: cannot replace {self.describe(member)}: {why}.")
             self.lock()
-            (self.move_leader if step.kind == MOVE_LEADER else self.replace)(member)
+            (self.move_leader if step.kind == Action.MOVE_LEADER else self.replace)(member)
 
     def _await_step(self) -> Step:
         """Observe the database until the next step is not to wait, and return that step or raise ModuleError."""
-        steps, timeout = list[Step](), self.module.spec.wait_timeout
+        steps = list[Step]()
+        timeout = self.module.spec.wait_timeout
 
         def find_missing() -> list[str]:
             view = self.observe()
@@ -109,7 +113,7 @@ class Roll(ABC):
                 )
             stuck = [each.pod for each in view.members if seconds[each.pod] >= STUCK_SECONDS]
             steps[:] = [choose_step(view, stuck)]
-            return list(steps[0].missing) if steps[0].kind == WAIT else []
+            return list(steps[0].missing) if steps[0].kind == Action.WAIT else []
 
         if missing := wait_until(find_missing, timeout, self.module.display, subject=self.database.key, back_off=True):
             raise ModuleError(

@@ -76,13 +76,15 @@ def create_stubs(module: Module, database: Database) -> dict[str, Any]:
     if not database.series.needs_stubs:
         return {"changed": False}
     control = module.client()
-    own, clusters = read_cluster_uid(control), list_clusters(control)
+    own = read_cluster_uid(control)
+    clusters = list_clusters(control)
     places = [client for name, client in connect_unmarked(module).items() if database.members_in(name)]
     plans = [(each, _plan(module, each, database, clusters)) for each in places if read_cluster_uid(each) != own]
-    for client, changes in () if module.check_mode else plans:
-        for change in changes:
-            client.apply(object_path(change.desired), change.desired)
-            _await(client, "serve", partial(client.get, collection_path(API, "Cluster")))
+    if not module.check_mode:
+        for client, changes in plans:
+            for change in changes:
+                client.apply(object_path(change.desired), change.desired)
+                _await(client, "serve", partial(client.get, collection_path(API, "Cluster")))
     return summarize_steps([change for _client, changes in plans for change in changes])
 
 
@@ -139,8 +141,9 @@ def delete_stubs(client: Client, is_deleted: Callable[[str], bool], *, dry_run: 
     unused = [key for key, body in stubs.items() if is_deleted(key) and is_own_object(body)]
     unused = [key for key in unused if dry_run or not _has_pods(client, *key.split("/"))]
     is_last = len(unused) == len(stubs)
-    for key in () if dry_run else unused:
-        client.delete(object_path(stubs[key]), uid=stubs[key]["metadata"]["uid"])
+    if not dry_run:
+        for key in unused:
+            client.delete(object_path(stubs[key]), uid=stubs[key]["metadata"]["uid"])
     if is_last and not dry_run:
         client.delete(object_path(CRD))
         _await(client, "delete", lambda: client.get(object_path(CRD)) is None)

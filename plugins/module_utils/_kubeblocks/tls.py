@@ -61,7 +61,8 @@ def read_files(control: Client, database: Database, clients: Mapping[str, Client
     they come from the data planes in ``clients``: most data planes with members must have the same files. Raises
     ApiError, and ModuleError if neither has the files.
     """
-    path, places = _get_path(database), {database.get_context(pod) for pod in database.pods}
+    path = _get_path(database)
+    places = {database.get_context(pod) for pod in database.pods}
     if files := _parse_files(control.get(path)):
         return files
     known = {name: client for name, client in (clients or {}).items() if name in places}
@@ -127,7 +128,8 @@ def update_copies(module: Module, clients: Iterable[Client], copies: Sequence[Co
     The certificates there may have expired meanwhile. Returns whether any Secret was missing or outdated. In check
     mode, nothing is written. Raises ApiError and ModuleError.
     """
-    control, is_changed = module.client(), False
+    control = module.client()
+    is_changed = False
     for client, copy in product(clients, copies):
         if copy.database.members_in(client.context):
             namespace, _slash, name = copy.source.partition("/")
@@ -274,7 +276,8 @@ class Renewal:
 
     def _describe(self, authority: Authority, names: set[str], *, was_loaded: bool) -> rules.Facts:
         """Return the facts about the present files and the CA from which ``choose_step`` decides."""
-        signers, days = split_certificates(self.files[SIGNERS]), self._count_days()
+        signers = split_certificates(self.files[SIGNERS])
+        days = self._count_days()
         own_days = certificates.get_days_left(self.files[CERTIFICATE].encode()) or 0
         has_old_chain = split_certificates(self.files[CERTIFICATE])[1:] != authority.intermediates
         return rules.Facts(
@@ -347,7 +350,8 @@ class Renewal:
         Raises ModuleError if the present CA has not signed the certificates, and they lack a name or expire within 30
         days.
         """
-        key, secret = self.database.key, f"Secret {self.database.namespace}/{self._ca_name}"
+        key = self.database.key
+        secret = f"Secret {self.database.namespace}/{self._ca_name}"
         if not authority.has_signed(self.files):
             is_saved = authority == read_authority(self.module.client(), self.database)
             risk = authority.risk if is_saved else "the id that a run without --check shows"
@@ -399,8 +403,10 @@ def _find_old_files(client: Client, copy: Copy, reader: Reader, files: Files) ->
 
     Containers that do not run are skipped, because they get the new files when they start.
     """
-    namespace, selected = copy.database.namespace, copy.select(files)
-    path, lines = collection_path("v1", "Pod", namespace), []
+    namespace = copy.database.namespace
+    selected = copy.select(files)
+    path = collection_path("v1", "Pod", namespace)
+    lines = []
     digests = [hashlib.sha256(text.encode()).hexdigest() for text in selected.values()]
     members = copy.database.members_in(client.context)
     command = ["sha256sum", *(f"{copy.folder}/{name}" for name in selected)]

@@ -24,7 +24,8 @@ from .roll import get_pod_path
 from .rules.cluster_object import get_storage
 from .rules.database import OWNER_KINDS, PLACEMENT_ANNOTATION, Database
 
-_WORKLOAD_LABEL, _KIND_LABEL = "workloads.kubeblocks.io/instance", "workloads.kubeblocks.io/managed-by"
+_WORKLOAD_LABEL = "workloads.kubeblocks.io/instance"
+_KIND_LABEL = "workloads.kubeblocks.io/managed-by"
 _REPLACED = "kubeblocks.multicluster/volume-replaced"  # a change of this annotation makes the operator act at once
 _NODE_SECONDS = 45.0  # longer than a Pod of etcd may take to end
 
@@ -86,7 +87,8 @@ class Volumes:
         In between, this waits until the Component has the size. Raises ApiError, and ModuleError after the option
         ``wait_timeout``.
         """
-        database, control = self.database, self.control
+        database = self.database
+        control = self.control
         path = cluster_path(database.namespace, database.name)
         names = [each["name"] for each in control.get(path, missing_ok=False)["spec"]["componentSpecs"]]
 
@@ -124,7 +126,8 @@ class Volumes:
         ``wait_timeout``.
         """
         client = self.clients[self.database.get_context(pod)]
-        pod_path, claim_path = get_pod_path(self.database, pod), get_claim_path(self.database, pod)
+        pod_path = get_pod_path(self.database, pod)
+        claim_path = get_claim_path(self.database, pod)
         old = {path: _read_uid(client, path) for path in (claim_path, pod_path)}
 
         def list_old(path: str) -> list[str]:
@@ -158,7 +161,8 @@ class Volumes:
 
     def _create_claim(self, pod: str) -> None:
         """Create a member's claim with the desired size, unless it exists, and with labels that the operator adopts."""
-        database, context = self.database, self.database.get_context(pod)
+        database = self.database
+        context = self.database.get_context(pod)
         labels = {**database.labels, _WORKLOAD_LABEL: database.workload, _KIND_LABEL: "InstanceSet"}
         metadata = {"name": get_claim_name(pod), "labels": labels, "annotations": {PLACEMENT_ANNOTATION: context}}
         spec = {**self._read_template("InstanceSet"), "resources": {"requests": {"storage": self.size}}}

@@ -52,7 +52,8 @@ def _try_address(client: Client, database: Database) -> list[int]:
     The member in this cluster tries the ports 5432 and 6432 after a pause, because its first try has just failed. If no
     member runs here, a proxy tries port 5432, which also counts as closed if no proxy runs. Raises ApiError.
     """
-    host, execute = f"{database.name}.{database.namespace}.svc", partial(client.execute, database.namespace)
+    host = f"{database.name}.{database.namespace}.svc"
+    execute = partial(client.execute, database.namespace)
     for pod in database.members_in(client.context):
         with suppress(ApiError):  # its container does not run
             time.sleep(_NOTICE_SECONDS)

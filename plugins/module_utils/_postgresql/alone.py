@@ -57,7 +57,8 @@ def restore(module: Module[RestoreSpec], database: Database) -> dict[str, Any]:
 def _go_on(module: Module[RestoreSpec], clients: Mapping[str, Client], database: Database) -> dict[str, Any]:
     """Choose and promote the member that goes on alone, unless that is not needed, and return the result."""
     cluster = module.client().get(cluster_path(database.namespace, database.name), missing_ok=False)
-    setup, reports = get_setup(cluster), read_reports(clients, database)
+    setup = get_setup(cluster)
+    reports = read_reports(clients, database)
     remaining = list_remaining(reports, module.spec.give_up)
     if len(remaining) > 1:
         if not any(each.is_primary for each in reports.values()):
@@ -105,8 +106,10 @@ def _begin(module: Module, client: Client, database: Database, last: Report) -> 
 
     In this order, the control plane knows the new number before the member uses it.
     """
-    control, namespace = module.client(), module.spec.operator_namespace
-    path, number = cluster_path(database.namespace, database.name), (last.guard and last.guard.number) or 0
+    control = module.client()
+    namespace = module.spec.operator_namespace
+    path = cluster_path(database.namespace, database.name)
+    number = (last.guard and last.guard.number) or 0
     with hold_lock(module, control, namespace, []):
         recorded = (read_record(control, namespace) or {}).get(client.context, {})
         require_cluster_uid(client, recorded.get("uid", ""), "restore a database")

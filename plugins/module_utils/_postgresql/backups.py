@@ -117,7 +117,8 @@ def open_pod(
     ``seconds`` extends its lifetime for a long command. With ``has_volume``, it has a volume like that of a member.
     Raises ApiError, and ModuleError if the Pod does not start.
     """
-    namespace, patience = module.spec.namespace, module.spec.wait_timeout
+    namespace = module.spec.namespace
+    patience = module.spec.wait_timeout
     if client.get(f"{collection_path('v1', 'Namespace')}/{namespace}") is None:  # in check mode, before site
         namespace = "default"
     seconds += patience + 3 * _SECONDS
@@ -156,7 +157,8 @@ def read_store_settings(module: Module[PostgresqlSpec], database: Database, setu
     """
     if not setup.backup_image:
         return "", []
-    backup, control = module.spec.backup, module.client()
+    backup = module.spec.backup
+    control = module.client()
     namespace, _slash, name = (backup.bucket.secret or "").rpartition("/")
     key = f"{namespace or database.namespace}/{name}"
     secret = decode_secret(control.get(f"{collection_path('v1', 'Secret', namespace or database.namespace)}/{name}"))
@@ -201,7 +203,8 @@ def check_store(
     ``is_empty`` says that the database is about to be created without data, and then earlier archives of its name are a
     risk. Raises ApiError, and ModuleError if a Pod cannot make the attempt.
     """
-    secret, folder = make_store_secret(database, settings), get_folder(module.spec.backup, database.key)
+    secret = make_store_secret(database, settings)
+    folder = get_folder(module.spec.backup, database.key)
     own = [name for name in database.placement if name in clients]
     untried = [name for name in own if not contains(clients[name].get(object_path(secret)), secret)]
 
@@ -242,7 +245,9 @@ def back_up(
     must still have. Returns the result of the module database_backup, with ``changed`` and ``summary``. Raises
     ApiError, and ModuleError if the database has no store or no healthy member, or if the backup or its test fails.
     """
-    database, setup, contexts = parse_database(cluster, POSTGRESQL), get_setup(cluster), Contexts(module.spec)
+    database = parse_database(cluster, POSTGRESQL)
+    setup = get_setup(cluster)
+    contexts = Contexts(module.spec)
     if not setup.backup_image:
         raise ModuleError(
             f"{database.key}: cannot back it up: it has no store. Set backup_s3 with a secret and "
@@ -264,7 +269,8 @@ def back_up(
 
 def _take(module: Module[BackupSpec], members: list[Commands], cluster: Mapping[str, Any]) -> str:
     """Take a base backup in the first member, test it in the cluster of the second if asked, and return a summary."""
-    key, first = parse_database(cluster, POSTGRESQL).key, members[0]
+    key = parse_database(cluster, POSTGRESQL).key
+    first = members[0]
     try:
         taken = first.run(backup_commands.take, seconds=module.spec.timeout)
     except CommandError as problem:
@@ -286,7 +292,9 @@ def _take(module: Module[BackupSpec], members: list[Commands], cluster: Mapping[
 
 def _prove(module: Module[BackupSpec], client: Client, cluster: Mapping[str, Any]) -> str:
     """Restore and check the archive in a temporary Pod, and return a phrase about its last commit."""
-    database, setup, seconds = parse_database(cluster, POSTGRESQL), get_setup(cluster), module.spec.timeout
+    database = parse_database(cluster, POSTGRESQL)
+    setup = get_setup(cluster)
+    seconds = module.spec.timeout
     settings = read_present_settings(client, database)
     if not settings:
         raise CommandError(f"{client.context} lacks the Secret with the settings of the store, which site writes")

@@ -97,7 +97,9 @@ class Change:
         A new image or new parameters are tried first, and the setup has the result of that trial. Raises ModuleError
         with the reasons against the change.
         """
-        module, database, existing = self.module, self.database, get_setup(self.cluster)
+        module = self.module
+        database = self.database
+        existing = get_setup(self.cluster)
         setup = replace_options(existing, module.spec)
         if setup.backup_image:
             setup = record_store(setup, module.spec.backup)
@@ -130,7 +132,9 @@ class Change:
         place of the backups stays the same, so that the members keep theirs. Raises ModuleError if the store is
         unusable, or if the archive would get a second encryption key.
         """
-        module, database, existing = self.module, self.database, get_setup(self.cluster)
+        module = self.module
+        database = self.database
+        existing = get_setup(self.cluster)
         settings, findings = read_store_settings(module, database, setup)
         is_same_place = existing.backup_image and setup.backup_place == existing.backup_place
         if findings and is_same_place:  # a new control plane lacks the Secret
@@ -149,7 +153,8 @@ class Change:
         Check mode creates no Pod. It uses the Pod of a member that has the image and the memory, or else skips the
         trial.
         """
-        module, database = self.module, self.database
+        module = self.module
+        database = self.database
         if module.check_mode:
             running = [each for each in members.by_pod.values() if each.report]
             usable = [each for each in running if each.image == setup.image and not each.is_too_small(setup)]
@@ -229,7 +234,8 @@ def change(
     work = Change(module, cluster, lock, connect_unmarked(module))
     # These come first, because nothing else works with certificates that have expired, or with old addresses.
     renewal = make_renewal(module, work.clients, cluster, lock)
-    renewed, connected = renewal.update(), connect_members(module, work.clients, cluster)
+    renewed = renewal.update()
+    connected = connect_members(module, work.clients, cluster)
     members = read_members(work.clients, work.database)
     if members.unreachable or not members.by_pod:
         reason = "; ".join(members.unreachable) or "all its clusters are marked"
@@ -283,7 +289,8 @@ def complete(roll: SetupRoll, *, is_new: bool) -> dict[str, Any]:
     Returns a module result, whose ``restarted`` lists the members that were replaced or restarted. Raises ModuleError
     if the database does not work in time.
     """
-    module, database = roll.module, roll.database
+    module = roll.module
+    database = roll.database
     roll.is_new = is_new
     copies = save_copies(module, module.spec)  # now, so that a new control plane knows of a change that is half done
     was_helped = False
@@ -375,7 +382,8 @@ def _set_first_passwords(roll: SetupRoll) -> bool:
     A password that somebody has changed only causes a warning, and is left to ``repair``, because applications may use
     the new one.
     """
-    primary, database = roll.await_primary("check its passwords"), roll.database
+    primary = roll.await_primary("check its passwords")
+    database = roll.database
     passwords = read_passwords(roll.control, roll.clients, database)
     wrong = list_wrong_roles(primary.roles, passwords)
     if changed := [role for role in wrong if primary.roles.get(role)]:

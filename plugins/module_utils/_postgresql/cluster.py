@@ -120,7 +120,8 @@ def _add_needs(setup: Setup, spec: PostgresqlSpec) -> Setup:
 
 def _check_entries(spec: PostgresqlSpec, setup: Setup) -> list[Finding]:
     """Return a refusal for each mistake in the users, SQL databases, slots and new passwords of the inventory."""
-    users, databases = spec.users, spec.databases
+    users = spec.users
+    databases = spec.databases
     problems = [
         *roles.find_refused_entries(users, databases),
         *roles.find_refused_renewals(users, spec.new_passwords),
@@ -134,7 +135,8 @@ def check_request(module: Module[PostgresqlSpec], setup: Setup) -> list[Finding]
 
     If a size or a resource is invalid, only that is returned, because the other checks calculate with them.
     """
-    name, backup = module.spec.name, module.spec.backup
+    name = module.spec.name
+    backup = module.spec.backup
     if unreadable := check_quantities(name, setup):
         return unreadable
     of_backups = check_backup_options(name, backup, read_key(backup), setup) if setup.backup_image else []
@@ -164,7 +166,9 @@ def plan_new_cluster(
     Pods try the store, the image and the parameters, except in check mode. The settings are empty without backups.
     Raises ModuleError with the reasons against the database.
     """
-    spec, control, contexts = module.spec, module.client(), Contexts(module.spec)
+    spec = module.spec
+    control = module.client()
+    contexts = Contexts(module.spec)
     placement = spec.placement or (get_placement(etcd) if etcd else contexts.data)[:MEMBERS]
     setup = make_setup(spec, etcd, placement)
     database = Database(spec.namespace, spec.name, POSTGRESQL, placement, MEMBERS)
@@ -198,7 +202,8 @@ def plan_store(module: Module[PostgresqlSpec], database: Database, setup: Setup,
     refuse(module, findings, verb)
     if settings:
         setup = record_store(setup, module.spec.backup)
-    clients, is_empty = connect_unmarked(module), not module.spec.restore
+    clients = connect_unmarked(module)
+    is_empty = not module.spec.restore
     if not is_empty:
         with open_pod(module, Contexts(module.spec).client(database.placement[0]), setup, settings) as pod:
             setup = replace(setup, restore=choose_source(module, clients, pod))
@@ -218,7 +223,8 @@ def create(
     key = module.spec.key
     delete_remains(module, module.client(), open_coordinator, lambda other: other == key)
     clients = connect_unmarked(module)
-    database, control = parse_database(rendering.cluster, POSTGRESQL), module.client()
+    database = parse_database(rendering.cluster, POSTGRESQL)
+    control = module.client()
     record = extend_record(control, module.spec.operator_namespace, database, get_setup(rendering.cluster))
     if not module.check_mode:  # first, so that a run that ends here leaves no load balancer behind for ever
         write_steps(plan_objects(control, [record]))
@@ -239,7 +245,8 @@ def make_renewal(
     """
     database = parse_database(cluster, POSTGRESQL)
     load_trust = partial(_replace_proxies, module, clients, cluster)
-    names, copies = list_names(database), list_copies(cluster)[:1]
+    names = list_names(database)
+    copies = list_copies(cluster)[:1]
     return Renewal(module, clients, database, names, copies, API_PORT, False, load_trust, lock)
 
 
@@ -315,16 +322,21 @@ def write_objects(
     certificates, or None for those in the control plane. ``settings`` are those of the store, or empty to leave them as
     they are. ``lock`` is called before anything is written. Raises ApiError and ModuleError.
     """
-    spec, control, clients = module.spec, module.client(), connect_unmarked(module)
-    database, setup = parse_database(rendering.cluster, POSTGRESQL), get_setup(rendering.cluster)
-    coordinator, namespace = open_coordinator(setup.etcd), spec.operator_namespace
+    spec = module.spec
+    control = module.client()
+    clients = connect_unmarked(module)
+    database = parse_database(rendering.cluster, POSTGRESQL)
+    setup = get_setup(rendering.cluster)
+    coordinator = open_coordinator(setup.etcd)
+    namespace = spec.operator_namespace
     if coordinator is None:
         raise ModuleError(
             f"{database.key}: its etcd {setup.etcd} does not exist. Add it to the inventory, and run site."
         )
     passwords = read_passwords(control, clients, database) if observed else make_passwords()
     trusted = (files or read_files(control, database))[TRUSTED]
-    secret, user = make_secret(database, passwords), Credentials(setup.scope, passwords["etcd"])
+    secret = make_secret(database, passwords)
+    user = Credentials(setup.scope, passwords["etcd"])
     record = extend_record(control, namespace, database, setup)
     # The control plane has both Secrets too, so that failback can give them to a cluster that is marked now.
     shared = [secret, *([make_store_secret(database, settings)] if settings else [])]
@@ -335,7 +347,8 @@ def write_objects(
         steps += plan_objects(client, of_members) if database.members_in(context) else []
         proxy = make_proxy(database, setup, context, trusted)
         steps += [step for step in plan_objects(client, proxy) if not step[1].observed]
-    last, has_user = plan_changes([observed], [rendering.cluster]), coordinator.has_user(user)
+    last = plan_changes([observed], [rendering.cluster])
+    has_user = coordinator.has_user(user)
     if (steps or last or not has_user) and not module.check_mode:
         lock()
         write_steps(steps)

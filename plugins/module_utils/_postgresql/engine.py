@@ -80,12 +80,15 @@ def check_takeover(cluster: Mapping[str, Any], clients: Mapping[str, Client]) ->
 class PostgreSQL(Engine):
     """Give the playbooks the ports, checks and operations of a PostgreSQL with Patroni."""
 
-    name, definition = POSTGRESQL, DEFINITION
-    client_port, peer_port = PORT, API_PORT
+    name = POSTGRESQL
+    definition = DEFINITION
+    client_port = PORT
+    peer_port = API_PORT
     proxy_ports = MappingProxyType({"ingress": (PORT, READ_PORT, POOL_PORT), "egress": (PORT, GUARD_PORT)})
     leader_move = Switchover
     formats = MappingProxyType({"env": render_urls})
-    shown_format, protocol = "env", "tls"
+    shown_format = "env"
+    protocol = "tls"
     fills_empty_volumes = shows_commit_times = True
     metrics = (
         *(Source(port, port, POSTGRESQL, has_tls=True) for port in ("guard", "patroni")),

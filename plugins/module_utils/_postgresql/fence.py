@@ -37,7 +37,8 @@ def fence_replaced_clusters(
     ``clients`` are those of the data planes that are not marked. If the fence cannot be made now, this only warns as
     long as the new clusters are marked, because they get no passwords then. Otherwise it raises ModuleError.
     """
-    database, known = parse_database(cluster, POSTGRESQL), get_setup(cluster).cluster_uids
+    database = parse_database(cluster, POSTGRESQL)
+    known = get_setup(cluster).cluster_uids
     present = read_cluster_uids(module, database)
     replaced = list_replaced(known, present)
     if not replaced:

@@ -38,14 +38,17 @@ def show_times(module: Module[PostgresqlSpec]) -> None:
     A temporary Pod lists them in the first data plane that can read the store. A data plane that cannot only causes a
     warning. Raises ModuleError if the options are refused.
     """
-    spec, setup = module.spec, make_setup(module.spec, None, ())
+    spec = module.spec
+    setup = make_setup(module.spec, None, ())
     if not setup.backup_image:
         return
     refuse(module, check_request(module, setup), "restore")
     settings, findings = read_store_settings(module, Database(spec.namespace, spec.name, POSTGRESQL), setup)
     for finding in findings:
         module.warn(str(finding))
-    for client in connect_unmarked(module).values() if settings else ():
+    if not settings:
+        return
+    for client in connect_unmarked(module).values():
         try:
             with open_pod(module, client, setup, settings) as pod:
                 module.display(*list_times(module, pod) or ["the store has no backup"])
@@ -61,7 +64,8 @@ def check_restore(module: Module[PostgresqlSpec], cluster: Mapping[str, Any] | N
     cannot be changed. ``cluster`` is None if the database does not exist.
     """
     spec = module.spec
-    key, unfinished = spec.key, get_setup(cluster).restore if cluster else {}
+    key = spec.key
+    unfinished = get_setup(cluster).restore if cluster else {}
     if not spec.restore:
         if unfinished:
             raise ModuleError(f"{key}: cannot change it: its restore is not finished. {_suggest(key, unfinished)}")
@@ -92,7 +96,8 @@ def continue_restore(
     An attempt that has failed is followed by a new attempt, which may have another target time. Raises ModuleError if
     an attempt with another request has begun and not failed, or if the restore fails.
     """
-    database, setup = parse_database(cluster, POSTGRESQL), get_setup(cluster)
+    database = parse_database(cluster, POSTGRESQL)
+    setup = get_setup(cluster)
     client = Contexts(module.spec).client(database.placement[0])
     connect_members(module, connect_unmarked(module), cluster)
     if "error" in read_result(client, database, setup.restore["attempt"]):
@@ -119,7 +124,9 @@ def finish_restore(
     The database is also opened to clients. Returns the result of the module, whose ``summary`` says what was restored.
     Raises ModuleError if the restore fails or takes too long.
     """
-    database, setup, clients = parse_database(cluster, POSTGRESQL), get_setup(cluster), connect_unmarked(module)
+    database = parse_database(cluster, POSTGRESQL)
+    setup = get_setup(cluster)
+    clients = connect_unmarked(module)
     save_copies(module, module.spec)
     summary = await_data(module, clients, database, setup.restore)
     patient = module.with_spec(replace(module.spec, wait_timeout=get_restore_source(module).timeout))

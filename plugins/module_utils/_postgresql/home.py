@@ -33,7 +33,8 @@ def move_home(
     Nothing happens if the database has no home, or if the primary is there. An obstacle, such as a cordoned node, is
     only displayed. ``members`` must just have been read. Raises ApiError and ModuleError if the switchover fails.
     """
-    database, home = parse_database(cluster, POSTGRESQL), get_setup(cluster).primary
+    database = parse_database(cluster, POSTGRESQL)
+    home = get_setup(cluster).primary
     pod = next(iter(database.members_in(home)), "")
     if not pod or (members.primary and members.primary.pod == pod):
         return False
@@ -65,7 +66,8 @@ def move_all_home(module: Module) -> bool:
 
     Returns whether anything has changed. A primary that cannot move works where it is, so a failure is only a warning.
     """
-    control, is_changed = module.client(), False
+    control = module.client()
+    is_changed = False
     with ExitStack() as stack:
         lock = make_lock(module, stack)
         for key, setup in read_setups(control, module.spec.operator_namespace).items():

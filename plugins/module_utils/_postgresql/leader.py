@@ -16,7 +16,9 @@ from .._report import format_size
 from .patroni import read_reports, send, tell_guard
 from .rules.members import Report
 
-_CATCH_UP_SECONDS, _PROMOTION_SECONDS, _NEWS_SECONDS = 60.0, 60.0, 6.0
+_CATCH_UP_SECONDS = 60.0
+_PROMOTION_SECONDS = 60.0
+_NEWS_SECONDS = 6.0
 
 
 @dataclass
@@ -33,7 +35,8 @@ class Switchover(LeaderMove):
         leaders = {each.leader for each in reports.values()}
         candidates = []
         for pod in sorted(self.database.pods, key=lambda pod: pod not in reports or not reports[pod].is_healthy):
-            context, report = self.database.get_context(pod), reports.get(pod)
+            context = self.database.get_context(pod)
+            report = reports.get(pod)
             responds = bool(report and report.scope)
             is_leader = report.is_primary and report.is_healthy if report and responds else pod in leaders
             is_ready = bool(report and report.is_streaming and report.guard)
@@ -66,7 +69,8 @@ class Switchover(LeaderMove):
         Patroni learns from the coordinator that a member has started, which takes a round of its loop. It stops nothing
         when it refuses for that reason.
         """
-        client, deadline = self.clients[leader.context], time.monotonic() + _NEWS_SECONDS
+        client = self.clients[leader.context]
+        deadline = time.monotonic() + _NEWS_SECONDS
         while True:
             try:
                 return send(client, self.database.namespace, leader.pod, "POST switchover", body, holds_poolers=True)
@@ -123,7 +127,8 @@ class Switchover(LeaderMove):
     def _await_or_refuse(self, leader: Candidate, find_missing: Callable[[], list[str]]) -> None:
         """Wait until ``find_missing`` returns nothing, or raise ApiError which says that nothing was stopped."""
         if missing := wait_until(find_missing, _CATCH_UP_SECONDS):
-            reason, hint = f"after {_CATCH_UP_SECONDS:g} s, {missing[0]}", "Nothing was stopped. Run again later."
+            reason = f"after {_CATCH_UP_SECONDS:g} s, {missing[0]}"
+            hint = "Nothing was stopped. Run again later."
             raise ApiError(leader.context, "move the primary of", self.database.key, reason, hint=hint)
 
     def _await_promotion(self, leader: Candidate) -> Candidate | None:

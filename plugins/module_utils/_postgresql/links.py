@@ -30,7 +30,8 @@ def connect_members(module: Module, clients: Mapping[str, Client], cluster: Mapp
     and ModuleError if an address does not come in time, or is on the internet and that risk is not accepted.
     """
     database = parse_database(cluster, POSTGRESQL)
-    links, refusals = list_links(database, get_setup(cluster)), check_database_ports(database.key)
+    links = list_links(database, get_setup(cluster))
+    refusals = check_database_ports(database.key)
 
     def require_internal(objects: Objects) -> None:
         """Raise ModuleError if a load balancer has an address on the internet, and that risk is not accepted.
@@ -62,7 +63,8 @@ def list_links(database: Database, setup: Setup) -> list[Link]:
     if not setup.has_balancers:
         return []
     namespace, _slash, name = setup.etcd.partition("/")
-    etcd, labels = Database(namespace, name, "etcd"), {LABEL: database.name}
+    etcd = Database(namespace, name, "etcd")
+    labels = {LABEL: database.name}
     own = [
         Link(database, pod, database.get_context(pod), PORTS, labels, annotations=setup.mesh) for pod in database.pods
     ]

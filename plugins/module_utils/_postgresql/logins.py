@@ -147,7 +147,8 @@ def _plan(client: Client, body: dict[str, Any]) -> Sequence[Change | Removal]:
     Raises ModuleError if the existing Secret lacks our labels. The Secret of a PostgreSQL of the same name in another
     namespace has other labels too.
     """
-    observed, labels = client.get(object_path(body)), body["metadata"]["labels"]
+    observed = client.get(object_path(body))
+    labels = body["metadata"]["labels"]
     if observed and not labels.items() <= (observed["metadata"].get("labels") or {}).items():
         raise ModuleError(describe_foreign_object(client.context, observed, labels))
     changes = plan_changes([observed], [body])

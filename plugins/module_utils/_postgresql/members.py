@@ -23,7 +23,8 @@ from .rules.changes import Members, ObservedMember, parse_settings
 from .rules.members import get_reports, parse_state
 from .rules.settings import POSTGRESQL
 
-_COMMAND_SECONDS, _SECONDS = 4.0, 60.0
+_COMMAND_SECONDS = 4.0
+_SECONDS = 60.0
 
 
 def read_members(clients: Mapping[str, Client], database: Database) -> Members:

@@ -90,7 +90,8 @@ def set_passwords(
     ``existing`` are the roles that the primary has, and ``version`` is the major version of PostgreSQL. The commit does
     not wait for a replica. Raises ApiError.
     """
-    verifiers, first = _make_verifiers(database, passwords), make_role_statements(existing, version)
+    verifiers = _make_verifiers(database, passwords)
+    first = make_role_statements(existing, version)
     # No replica can confirm this while the password of replicator is wrong.
     run_sql(client, database.namespace, primary, make_statements(verifiers, first, is_confirmed=False))
 

@@ -34,7 +34,8 @@ from .rules.parameters import SAFE_VALUES
 from .rules.programs import make_command
 from .rules.settings import ARCHIVE_COMMAND, POSTGRESQL, make_guard_request
 
-_READ_SECONDS, _WRITE_SECONDS = 4.0, 60.0
+_READ_SECONDS = 4.0
+_WRITE_SECONDS = 60.0
 # A parameter that waits for a restart counts as an error in pg_file_settings. pg_stat_archiver does not count an
 # archive_command that hangs, is killed, or is not found. rules/backups.py checks our own archive_command.
 _SERVER_QUERY = f"""
@@ -166,7 +167,8 @@ def send(
     output = client.execute(namespace, pod, POSTGRESQL, command, 2 * _WRITE_SECONDS + 10, f"{json.dumps(body)}\n")[1]
     text, _newline, status = output.rpartition("\n")
     if status not in ("200", "202"):
-        target, reason = f"Patroni in Pod {namespace}/{pod}", make_line(text) or "it does not respond"
+        target = f"Patroni in Pod {namespace}/{pod}"
+        reason = make_line(text) or "it does not respond"
         raise ApiError(client.context, f"send {request} to", target, reason, hint="Check the log of this Pod.")
 
 
@@ -177,7 +179,8 @@ def tell_guard(client: Client, namespace: str, pod: str, path: str) -> None:
     """
     command = [*make_guard_request("POST", path), "--max-time", f"{_WRITE_SECONDS:g}"]
     if client.execute(namespace, pod, POSTGRESQL, command, _WRITE_SECONDS + 10)[0]:
-        target, reason = f"the guard in Pod {namespace}/{pod}", "it refuses, or does not respond"
+        target = f"the guard in Pod {namespace}/{pod}"
+        reason = "it refuses, or does not respond"
         raise ApiError(client.context, f"send {path} to", target, reason, hint="Check the log of this Pod.")
 
 

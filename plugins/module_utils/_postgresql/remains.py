@@ -91,7 +91,9 @@ def delete_remains(
     database that still has a Pod or a volume. ``open_coordinator`` opens the coordinator. Check mode only returns the
     names. Raises ApiError and ModuleError.
     """
-    namespace, contexts, deleted = module.spec.operator_namespace, Contexts(module.spec), []
+    namespace = module.spec.operator_namespace
+    contexts = Contexts(module.spec)
+    deleted = []
     for key in filter(is_meant, read_setups(control, namespace)):
         database = Database(key.partition("/")[0], key.partition("/")[2], POSTGRESQL)
         path = cluster_path(database.namespace, database.name)
@@ -130,8 +132,9 @@ def _delete(
             client.delete(path)
         _delete_labelled(client, database, _KINDS, {**OWN_LABELS, LABEL: database.name})
         _delete_labelled(client, database, _KINDS[2:], make_labels(database))
-        for body in list_logins(client, database.key) if has_logins else ():
-            client.delete(object_path(body))
+        if has_logins:
+            for body in list_logins(client, database.key):
+                client.delete(object_path(body))
         delete_copy(client, database.namespace, database.name)
     control.delete(object_path(make_secret(database, {})))
     control.delete(object_path(make_store_secret(database, "")))
@@ -193,9 +196,10 @@ def delete_unused(
     files = [(each, path) for each in clients.values() for path in _list_other_files(each, database, setup, trusted)]
     definitions = _list_named(control, _DEFINITIONS, setup.definitions)
     unused = [*files, *((control, path) for path in definitions if path != f"{_DEFINITIONS}/{database.definition}")]
-    for client in () if setup.backup_image else (control, *clients.values()):
-        keys = client.get(object_path(make_store_secret(database, "")))
-        unused += [(client, object_path(keys))] if keys and is_own_object(keys) else []
+    if not setup.backup_image:
+        for client in (control, *clients.values()):
+            keys = client.get(object_path(make_store_secret(database, "")))
+            unused += [(client, object_path(keys))] if keys and is_own_object(keys) else []
     if not unused:
         return False
     lock()
@@ -209,6 +213,7 @@ def delete_unused(
 def _list_other_files(client: Client, database: Database, setup: Setup, trusted: str) -> list[str]:
     """Return the paths of the database's ConfigMaps in one data plane that the present setup does not render."""
     rendered = [*render(database, setup, "").config_maps, *make_proxy(database, setup, client.context, trusted)]
-    path, labels = collection_path("v1", "ConfigMap", database.namespace), {**OWN_LABELS, LABEL: database.name}
+    path = collection_path("v1", "ConfigMap", database.namespace)
+    labels = {**OWN_LABELS, LABEL: database.name}
     names = {each["metadata"]["name"] for each in client.list(path, metadata_only=True, labels=make_selector(labels))}
     return [f"{path}/{name}" for name in sorted(names - {each["metadata"]["name"] for each in rendered})]

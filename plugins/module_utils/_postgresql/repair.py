@@ -139,7 +139,8 @@ class Repair(MemberRoll):
         """
         if not self.module.check_mode:
             self.observe()  # this starts a member that a killed run has left stopped
-        history, end = [self.read()], time.monotonic() + _WATCH_SECONDS
+        history = [self.read()]
+        end = time.monotonic() + _WATCH_SECONDS
         while history[-1].find_problems() and time.monotonic() < end:
             time.sleep(2)
             history.append(self.read())
@@ -152,7 +153,8 @@ class Repair(MemberRoll):
             if cure and is_next:
                 self.require_unpaused()
                 if self.announce(f"give {pod} {cure}: {reason}"):
-                    self._cures[pod], self._chosen[pod] = (cure, reason), cure
+                    self._cures[pod] = (cure, reason)
+                    self._chosen[pod] = cure
 
     def find_reason(self, member: ObservedMember) -> str:
         """Return the reason for the cure that this member is still to get, or an empty string if there is none."""
@@ -163,7 +165,8 @@ class Repair(MemberRoll):
 
         Raises ApiError, and ModuleError if the member may not lose its data, or could not get a copy or a volume.
         """
-        cure, client = self._cures.pop(member.pod)[0], self.get_client(member.pod)
+        cure = self._cures.pop(member.pod)[0]
+        client = self.get_client(member.pod)
         if cure == NEW_POD:
             super().replace(member)
         elif cure == NEW_COPY:
@@ -226,7 +229,8 @@ def repair(module: Module[RepairSpec], database: Database) -> dict[str, Any]:
     The result has ``changed``, the ``steps`` that were taken, the members that were ``left_out`` because of a mark, and
     a ``table`` of the members before the repair. Raises ModuleError unless all those members work in the end.
     """
-    control, named = module.client(), module.spec.new_volumes
+    control = module.client()
+    named = module.spec.new_volumes
     cluster = control.get(cluster_path(database.namespace, database.name), missing_ok=False)
     clients = {name: each for name, each in connect_unmarked(module).items() if name in database.placement}
     _check_options(module, database, clients)

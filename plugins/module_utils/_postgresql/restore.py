@@ -123,7 +123,8 @@ def choose_source(module: Module[PostgresqlSpec], clients: Mapping[str, Client],
     request = get_request(module)
     origin = _read_origin(module, request["origin"])
     own = get_setup(origin).scope if origin else ""
-    scope, plan = request["scope"] or own, dict[str, Any]()
+    scope = request["scope"] or own
+    plan = dict[str, Any]()
     awaited = _end_segment(module, clients, origin) if origin and scope == own and not module.check_mode else None
 
     def find_missing() -> list[str]:
@@ -182,7 +183,8 @@ def _end_segment(module: Module, clients: Mapping[str, Client], cluster: Mapping
     """
     if not get_setup(cluster).backup_image:
         return None
-    origin, ask = parse_database(cluster, POSTGRESQL), None
+    origin = parse_database(cluster, POSTGRESQL)
+    ask = None
     for _attempt in range(_ATTEMPTS):
         if primary := _find_primary(clients, origin):
             ask = partial(run_sql, clients[origin.get_context(primary.pod)], origin.namespace, primary.pod)
@@ -221,7 +223,9 @@ def await_data(
 
     ``restore`` is that field of its setup. Raises ModuleError if the restore fails or takes too long.
     """
-    result, seconds, first = dict[str, Any](), get_restore_source(module).timeout, database.placement[0]
+    result = dict[str, Any]()
+    seconds = get_restore_source(module).timeout
+    first = database.placement[0]
 
     def find_missing() -> list[str]:
         reports = read_reports(clients, database).values()

@@ -36,7 +36,8 @@ from .rules.settings import POSTGRESQL, list_replacements, make_patch
 from .rules.setup import get_setup
 
 _REQUEST_PODS = "let the operator create the Pods and claims that are missing"
-_SUCCESSOR_SECONDS, _PRIMARY_SECONDS = 10.0, 60.0
+_SUCCESSOR_SECONDS = 10.0
+_PRIMARY_SECONDS = 60.0
 _RELOAD_SECONDS = 8.0  # in which Patroni passes new parameters on by itself
 
 
@@ -51,7 +52,9 @@ class MemberRoll(Roll):
         self, module: Module, clients: Mapping[str, Client], cluster: Mapping[str, Any], lock: Callable[[], object]
     ) -> None:
         super().__init__(module, parse_database(cluster, POSTGRESQL), clients, lock)
-        self.control, self.setup, self.members = module.client(), get_setup(cluster), Members({})
+        self.control = module.client()
+        self.setup = get_setup(cluster)
+        self.members = Members({})
         self.cluster = cluster
         self.steps: list[str] = []
 
@@ -163,7 +166,8 @@ class MemberRoll(Roll):
 
         This only reads the Pod, which costs far less than a command in each member.
         """
-        client, path = self.get_client(member.pod), get_pod_path(self.database, member.pod)
+        client = self.get_client(member.pod)
+        path = get_pod_path(self.database, member.pod)
 
         def find_missing() -> list[str]:
             now = ObservedMember(member.pod, client.get(path))
@@ -186,8 +190,11 @@ class MemberRoll(Roll):
         Each member gets a new reserve on its volume, and the primary comes last. That takes no new Pod, so a cluster
         may be marked. Returns the members that were restarted, or would be in check mode.
         """
-        pods, namespace = self.members.list_writable(), self.database.namespace
-        for pod in pods if not self.module.check_mode else ():
+        pods = self.members.list_writable()
+        namespace = self.database.namespace
+        if self.module.check_mode:
+            return pods
+        for pod in pods:
             self.lock()
             self.module.display(f"{self.database.key}: restart {pod}: its volume has room again")
             change_volume(self.get_client(pod), namespace, pod, "renew-reserve")
@@ -223,7 +230,8 @@ class SetupRoll(MemberRoll):
 
     def read(self) -> Members:
         """Read all members again and return them, or use up the reading in ``known`` if there is one."""
-        self.members, self.known = self.known or super().read(), None
+        self.members = self.known or super().read()
+        self.known = None
         return self.members
 
     def find_reason(self, member: ObservedMember) -> str:
@@ -292,9 +300,10 @@ class SetupRoll(MemberRoll):
         """
         report = next((each for each in self.members.reports.values() if each.settings), None)
         if report and (patch := make_patch(report.settings, self.setup.settings)):
-            for body in () if self.module.check_mode else list_replacements(report.settings, self.setup.settings):
-                self.lock()
-                send(self.get_client(report.pod), self.database.namespace, report.pod, "PUT config", body)
+            if not self.module.check_mode:
+                for body in list_replacements(report.settings, self.setup.settings):
+                    self.lock()
+                    send(self.get_client(report.pod), self.database.namespace, report.pod, "PUT config", body)
             self.patches = self.patches or [{"before": restrict_to(report.settings, patch), "after": patch}]
             self._reloaded = self._patched = time.monotonic()
 

@@ -63,7 +63,8 @@ def change_passwords(roll: SetupRoll, open_coordinator: OpenCoordinator) -> bool
     An unfinished earlier change is finished too. Returns whether there was anything to change. ``open_coordinator``
     opens the coordinator. Raises ApiError and ModuleError.
     """
-    module, database = roll.module, roll.database
+    module = roll.module
+    database = roll.database
     passwords = read_passwords(roll.control, roll.clients, database)
     new = {each["name"]: each["password"] for each in module.spec.users if each["name"] in ACCOUNTS}
     new = {name: password for name, password in new.items() if password}
@@ -104,7 +105,8 @@ def _finish(
     """
     while True:
         _write(roll.control, roll.clients, roll.database, passwords)
-        copies, timeout = _list_copies(roll.database), roll.module.spec.wait_timeout
+        copies = _list_copies(roll.database)
+        timeout = roll.module.spec.wait_timeout
         await_files(roll.module, roll.clients, copies, passwords, "passwords", timeout=timeout)
         if not passwords[STEP]:
             return passwords
@@ -128,7 +130,8 @@ def _change_servers(
     ``new`` is by account, and has an empty string for a password that stays.
     """
     roll.read()
-    primary, coordinator = roll.await_primary("change its passwords"), open_coordinator(roll.setup.etcd)
+    primary = roll.await_primary("change its passwords")
+    coordinator = open_coordinator(roll.setup.etcd)
     if coordinator is None:
         raise ModuleError(f"{roll.database.key}: cannot change its passwords without its etcd. Run again.")
     if of_roles := {role: new[role] for role in ROLES if new[role]}:
@@ -144,7 +147,9 @@ def update_returned(module: Module[FailoverSpec], returned: Sequence[Client]) ->
     This is done for each PostgreSQL. A cluster that was replaced gets nothing. Returns whether the clusters had missed
     anything. Raises ApiError and ModuleError.
     """
-    control, clients, is_changed = module.client(), {each.context: each for each in returned}, False
+    control = module.client()
+    clients = {each.context: each for each in returned}
+    is_changed = False
     for key in read_setups(control, module.spec.operator_namespace):
         if cluster := control.get(cluster_path(*key.split("/"))):
             database = parse_database(cluster, POSTGRESQL)
@@ -177,7 +182,8 @@ def _update_store(module: Module, clients: Mapping[str, Client], database: Datab
 
 def _update_database(module: Module[FailoverSpec], clients: Mapping[str, Client], cluster: Mapping[str, Any]) -> bool:
     """Copy the passwords and logins of one database to these clusters, and return whether any differed."""
-    control, database = module.client(), parse_database(cluster, POSTGRESQL)
+    control = module.client()
+    database = parse_database(cluster, POSTGRESQL)
     passwords = decode_secret(control.get(object_path(make_secret(database, {}))))
     holders = [client for name, client in clients.items() if passwords and database.members_in(name)]
     steps = [step for client in holders for step in plan_objects(client, [make_secret(database, passwords)])]

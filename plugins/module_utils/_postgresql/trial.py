@@ -40,7 +40,8 @@ def try_in_new_pod(module: Module, client: Client, database: Database, setup: Se
     seconds = module.spec.wait_timeout + 2 * _SECONDS
     # An empty server only touches a small part of its buffers.
     memory = f"{256 + get_memory(setup.resources) // 2**24}Mi"
-    command, folders = ["sleep", f"{seconds:g}"], {str(places.TLS): {"name": "tls", "emptyDir": {}}}
+    command = ["sleep", f"{seconds:g}"]
+    folders = {str(places.TLS): {"name": "tls", "emptyDir": {}}}
     probe = ProbePod(database.namespace, setup.image, command, {}, make_probe_settings(setup), memory, folders)
     try:
         with running_pod(client, probe, seconds, module.spec.wait_timeout) as pod:

@@ -69,7 +69,8 @@ class Users:
         its user has been dropped. Another SQL database is only recorded, and in the Secrets, when it can be used.
         Raises ModuleError at the end if anything has failed.
         """
-        roll, catalog = self.roll, self.read_catalog()
+        roll = self.roll
+        catalog = self.read_catalog()
         recorded = read_logins(roll.control, roll.clients, roll.database)
         self.check_record = cache(partial(self._require_record, recorded))
         chosen = self._choose_logins(recorded or {}, catalog)
@@ -155,7 +156,8 @@ class Users:
         """
         chosen = dict(recorded)
         for name, user in select(self.users).items():
-            before, is_renewed = recorded.get(name, Login("")), name in self.roll.module.spec.new_passwords
+            before = recorded.get(name, Login(""))
+            is_renewed = name in self.roll.module.spec.new_passwords
             earlier = get_earlier_choice(user, self.databases, before)
             database = choose_database(user, self.databases, earlier, is_new=name not in catalog.roles)
             self._report_database(user, database, before.database)
@@ -173,7 +175,8 @@ class Users:
         """
         if not user["secret_namespaces"]:
             return
-        name, meant = show(user["name"]), roles.list_databases_of(user, self.databases)
+        name = show(user["name"])
+        meant = roles.list_databases_of(user, self.databases)
         if not database:
             impact = f"it exists, and its Secret could lead to {' or '.join(map(show, meant))}"
             self._refuse((f"postgresql_users has {name}", impact, "Name one as secret_database"))
@@ -191,9 +194,11 @@ class Users:
 
         ``unready`` are the SQL databases to which no new Secret may lead yet.
         """
-        declared, working = select(self.users), []
+        declared = select(self.users)
+        working = []
         for name, user in declared.items():
-            login, verifier = logins.get(name), ""
+            login = logins.get(name)
+            verifier = ""
             if login and not roles.has_password(name, login.password, catalog):
                 verifier = make_role_verifier(self.roll.database, name, login.password)
             risk = self._find_unlock_risk(user, catalog)
@@ -383,7 +388,8 @@ class Users:
         Slots of the SQL databases in ``failed`` are skipped. Those databases may not exist, and Patroni could not
         create a slot there.
         """
-        roll, requested = self.roll, []
+        roll = self.roll
+        requested = []
         primary = self._await_primary_report()
         for slot in roll.module.spec.slots:
             if problem := next(slots.find_changed_slots([slot], primary.slots), None):
@@ -443,7 +449,8 @@ class Users:
 
     def _ask(self, statements: Sequence[str], database: str = "postgres") -> Any:
         """Run statements in the primary, and return the value that they print in JSON."""
-        client, namespace = self.roll.get_client(self._primary), self.roll.database.namespace
+        client = self.roll.get_client(self._primary)
+        namespace = self.roll.database.namespace
         return json.loads(run_sql(client, namespace, self._primary, statements, database))
 
     def _announce(self, lines: Iterable[str]) -> None:
@@ -479,7 +486,8 @@ class Users:
 
     def _execute(self, statements: Sequence[str], database: str = "postgres") -> None:
         """Run statements in the primary, in a session that may write, has time limits and logs no statement."""
-        client, namespace = self.roll.get_client(self._primary), self.roll.database.namespace
+        client = self.roll.get_client(self._primary)
+        namespace = self.roll.database.namespace
         run_sql(client, namespace, self._primary, [*_SESSION, *statements], database)
 
     def _describe_failure(self, action: str, problem: ApiError) -> str:

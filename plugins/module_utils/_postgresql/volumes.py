@@ -44,7 +44,8 @@ _STORAGE_CLASSES = "/apis/storage.k8s.io/v1/storageclasses"
 _VOLUMES = "/api/v1/persistentvolumes"
 _LIMITS = "Check the ResourceQuota and the LimitRange there, or lower postgresql_storage"
 _TRIED_CLAIM = re.compile(f"{PROBE_PREFIX}.*-tmp")  # not the claim of a restore test, whose volume has had data
-_STOP_SECONDS, _CATCH_UP_SECONDS = 120.0, 30.0
+_STOP_SECONDS = 120.0
+_CATCH_UP_SECONDS = 30.0
 
 
 @contextmanager
@@ -116,7 +117,8 @@ def _await_others(roll: MemberRoll, pod: str, find_other: Callable[[Members], st
 
     ``find_other`` returns a further obstacle, or an empty string.
     """
-    earlier, accepted = roll.read().reports, roll.module.spec.accept
+    earlier = roll.read().reports
+    accepted = roll.module.spec.accept
 
     def find_missing() -> list[str]:
         nonlocal earlier
@@ -201,7 +203,8 @@ def check_claims(clients: Mapping[str, Client], database: Database, setup: Setup
     Each cluster is asked with a dry run, because the size cannot be lowered afterwards. Other errors, such as a missing
     permission, are ignored.
     """
-    findings, path = list[Finding](), collection_path("v1", "PersistentVolumeClaim", database.namespace)
+    findings = list[Finding]()
+    path = collection_path("v1", "PersistentVolumeClaim", database.namespace)
     claim = {"metadata": {"generateName": "data-"}, "spec": make_claim(setup.storage, setup.storage_class)["spec"]}
     for context in database.placement:
         try:
@@ -238,7 +241,8 @@ def _free_tried_volumes(client: Client, namespace: str) -> list[str]:
     """
     missing = []
     for volume in client.list(_VOLUMES):
-        name, claim = volume["metadata"]["name"], volume["spec"].get("claimRef") or {}
+        name = volume["metadata"]["name"]
+        claim = volume["spec"].get("claimRef") or {}
         is_tried = claim.get("namespace") == namespace and _TRIED_CLAIM.fullmatch(claim.get("name", ""))
         if is_tried and volume["spec"].get("persistentVolumeReclaimPolicy") == "Retain":
             missing.append(f"the volume {name} is not free again")
@@ -280,7 +284,9 @@ class GrowthRoll(MemberRoll):
         This must come before all other changes, because the operator applies none meanwhile, and the WAL must not
         outgrow a volume. Raises ApiError and ModuleError.
         """
-        module, database, self.setup = self.module, self.database, replace(self.setup, storage=size)
+        module = self.module
+        database = self.database
+        self.setup = replace(self.setup, storage=size)
         for pod in growth.new:
             require_claim(module, self.get_client(pod), database, self.setup)
         # A new control plane makes the Cluster from this.

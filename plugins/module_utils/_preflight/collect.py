@@ -199,7 +199,9 @@ def skip_marked(contexts: Sequence[ContextSpec], facts_by_name: Mapping[str, Con
     be removed.
     """
     control = next((facts for facts in facts_by_name.values() if "marked" in facts), ContextFacts())
-    marked, marks, record = control.get("marked", []), control.get("marks", {}), control.get("record") or {}
+    marked = control.get("marked", [])
+    marks = control.get("marks", {})
+    record = control.get("record") or {}
     replaced = [context for context in marks if record and is_replaced(marks[context], record.get(context))]
     skipped: ContextFacts = {"error": None, "uid": "", "skipped": "it is marked as unavailable"}
     data_planes = {context.name for context in contexts if context.plane == "data" and not context.may_be_control_plane}
@@ -217,7 +219,8 @@ def _make_questions(
     context: ContextSpec, spec: PreflightSpec, rendered: Mapping[str, RenderedCharts]
 ) -> ContextQuestions:
     """Decide from the options of preflight which facts to read and which permissions to check in one context."""
-    namespace, manages_access = spec.operator_namespace, spec.manage_access
+    namespace = spec.operator_namespace
+    manages_access = spec.manage_access
     databases = [database.namespace for database in spec.databases]
     dependents = [database.namespace for database in spec.databases if database.etcd]
     may_be_control_plane = bool(context.may_be_control_plane)

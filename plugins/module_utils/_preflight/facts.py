@@ -184,7 +184,8 @@ def _read_releases(client: Client, namespace: str) -> list[dict[str, Any]]:
     ``interrupted`` says that a killed run has left the release. ``in_progress`` is None, or has the ``run`` that holds
     the Lease and the Lease's ``minutes``.
     """
-    now, lease = datetime.datetime.now(datetime.UTC), read_lease(client, namespace)
+    now = datetime.datetime.now(datetime.UTC)
+    lease = read_lease(client, namespace)
     interrupted = find_interrupted_releases(lease, now, str(get_run_id()))
     holder = get_lease_holder(lease, now)
     in_progress = {"run": holder, "minutes": get_lease_minutes(lease)}
@@ -367,7 +368,8 @@ def get_zone(node: Mapping[str, Any]) -> str:
     The form is ``region/zone`` if the zone alone could be anywhere, such as the zones ``0`` and ``1`` in Azure.
     """
     labels = node["metadata"].get("labels")
-    zone, region = _get_first(labels, _ZONE), _get_first(labels, _REGION)
+    zone = _get_first(labels, _ZONE)
+    region = _get_first(labels, _REGION)
     return f"{region}/{zone}" if zone and region and not zone.startswith(region) else zone
 
 

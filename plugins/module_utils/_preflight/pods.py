@@ -70,7 +70,8 @@ def read_member_pods(
     keepers and the temporary Pods. Raises ApiError.
     """
     engine = next(each for each in ENGINES if each.name == database.engine)
-    namespace, labels = database.namespace, Database(database.namespace, database.name, engine.name).labels
+    namespace = database.namespace
+    labels = Database(database.namespace, database.name, engine.name).labels
     member = make_template(engine.make_pod_spec(image, database.resources), settings, {"labels": labels})
     proxies = engine.make_proxy_templates(database.name, image, database.proxy_resources)
     proxies = [make_template(each["spec"], settings, each["metadata"]) for each in proxies]

@@ -41,8 +41,11 @@ from .rules.objects import (
 )
 from .rules.plan import CILIUM
 
-_RBAC, _ADMISSION = "rbac.authorization.k8s.io/v1", "admissionregistration.k8s.io/v1"
-_ADDON, _CREDENTIALS, _METALLB = "kb-addon-etcd", "kubeblocks-contexts", "metallb-system"
+_RBAC = "rbac.authorization.k8s.io/v1"
+_ADMISSION = "admissionregistration.k8s.io/v1"
+_ADDON = "kb-addon-etcd"
+_CREDENTIALS = "kubeblocks-contexts"
+_METALLB = "metallb-system"
 _DATABASE_KINDS = {**OWNER_KINDS, "Deployment": "apps/v1", "Role": _RBAC, **KINDS}
 _POLICY_KINDS = {"NetworkPolicy": "networking.k8s.io/v1"}
 _BACKUPS = "/apis/dataprotection.kubeblocks.io/v1alpha1/backups"
@@ -102,8 +105,10 @@ def remove_operator(remover: Remover, deleted: Collection[str]) -> None:
     The CRDs and the addon for etcd stay while a Cluster or a Backup exists, or if they were there before ``site``.
     ``deleted`` names the Clusters that this run deletes. They do not count, although they still exist in check mode.
     """
-    spec, client = remover.module.spec, remover.client
-    namespace, releases = spec.operator_namespace, [spec.operator_release]
+    spec = remover.module.spec
+    client = remover.client
+    namespace = spec.operator_namespace
+    releases = [spec.operator_release]
     users = [f"Cluster {key}" for key in list_clusters(client) if key not in deleted]
     users += map(describe_object, remover.list_objects("Backup", _BACKUPS))
     releases += [] if users or remover.has_earlier_release(namespace, _ADDON) else [_ADDON]
@@ -165,7 +170,8 @@ def _list_instances(remover: Remover, crd: Body) -> list[Body]:
     if spec is None:
         return []
     root = f"/apis/{spec['group']}/{next(each['name'] for each in spec['versions'] if each['storage'])}"
-    kind, plural = spec["names"]["kind"], spec["names"]["plural"]
+    kind = spec["names"]["kind"]
+    plural = spec["names"]["plural"]
     namespaces = {body["metadata"].get("namespace") for body in remover.list_objects(kind, f"{root}/{plural}")}
     paths = [f"{root}/namespaces/{name}/{plural}" if name else f"{root}/{plural}" for name in namespaces]
     return [body for path in paths for body in remover.list_objects(kind, path)]

@@ -71,7 +71,8 @@ def find_clusters(module: Module[UninstallSpec], journal: Journal) -> tuple[Plan
     Raises ModuleError if a context leads to a wrong cluster, if access is denied, or if too few clusters confirm the
     control plane.
     """
-    hosts, namespace = Contexts(module.spec, by="name"), module.spec.operator_namespace
+    hosts = Contexts(module.spec, by="name")
+    namespace = module.spec.operator_namespace
 
     def query(name: str) -> Seen:
         client = hosts.client(name)
@@ -108,7 +109,8 @@ def add_databases(module: Module[UninstallSpec], plan: Plan, journal: Journal) -
     run. Raises ModuleError with all refusals, for example if a database is protected, is another one's coordinator, or
     would lose its operator.
     """
-    spec, level = module.spec, module.spec.level
+    spec = module.spec
+    level = module.spec.level
     managed = list_clusters(plan.control.client) if plan.control else {}
     earlier = [key for key in journal.databases if key not in managed and plan.control]
     versions = _read_copies(plan, {*managed, *earlier})
@@ -150,7 +152,8 @@ def add_unused_databases(module: Module, plan: Plan) -> Plan:
     """
     if plan.control is None:
         return replace(plan, data={})  # the operator may still use these data planes
-    control, namespace = plan.control.client, module.spec.operator_namespace
+    control = plan.control.client
+    namespace = module.spec.operator_namespace
     record = read_record(control, namespace) or {}
     used = [name for body in list_operator_deployments(control, namespace) for name in get_operator_contexts(body)]
     uids = {control.config.uid, *(record[name]["uid"] for name in used if name in record and not module.check_mode)}

@@ -108,8 +108,9 @@ class Remover:
         def find_left() -> list[str]:
             bodies = list_objects()
             self.note([describe_object(body) for body in bodies])
-            for body in () if self.module.check_mode else bodies:
-                self._delete(body)
+            if not self.module.check_mode:
+                for body in bodies:
+                    self._delete(body)
             return [shorten_list([*map(describe_object, bodies)])] if bodies and not self.module.check_mode else []
 
         if left := wait_until(find_left, self.module.spec.wait_timeout, pause=0.5, back_off=True):

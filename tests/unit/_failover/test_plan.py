@@ -13,7 +13,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._failover.
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._failover.operator_state import OperatorState
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._failover.plan import require_valid_options
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._health.rules.verdict import UNKNOWN, Verdict
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._health.rules.verdict import Health, Verdict
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ModuleError
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.failover import FailoverSpec
@@ -51,7 +51,7 @@ def test_host_that_can_ask_no_member() -> None:
     That happens, for example, if its credential may not run commands in Pods. Then nothing is known, which does not
     mean that all is well.
     """
-    verdicts = {"k8s-1": Verdict(UNKNOWN, "?"), "k8s-2": Verdict(UNKNOWN, "?")}
+    verdicts = {"k8s-1": Verdict(Health.UNKNOWN, "?"), "k8s-2": Verdict(Health.UNKNOWN, "?")}
 
     def check(names: list[str], *problems: str) -> None:
         health = SimpleNamespace(samples=[{"problems": dict.fromkeys(problems, "forbidden")}], verdicts=verdicts)
@@ -65,8 +65,7 @@ def test_host_that_can_ask_no_member() -> None:
 
 
 def test_contexts_without_a_verdict() -> None:
-    names = ("ALIVE", "API_DOWN", "DATA_DOWN", "DEAD", "UNKNOWN", "OBSERVER_ISOLATED")
-    health = SimpleNamespace(verdicts={name.lower(): Verdict(name, "why") for name in names})
+    health = SimpleNamespace(verdicts={name.lower(): Verdict(name, "why") for name in Health})
 
     def find(requested: list[str], marked: list[str]) -> list[str]:
         plan: Any = SimpleNamespace(
@@ -74,5 +73,5 @@ def test_contexts_without_a_verdict() -> None:
         )
         return list_undecided(plan)
 
-    assert find([], ["dead"]) == ["unknown: UNKNOWN: why", "observer_isolated: OBSERVER_ISOLATED: why"]
+    assert find([], ["dead"]) == ["observer_isolated: OBSERVER_ISOLATED: why", "unknown: UNKNOWN: why"]
     assert find([], ["unknown", "observer_isolated"]) == find(["dead"], ["dead"]) == []

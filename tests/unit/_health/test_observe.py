@@ -10,12 +10,7 @@ from typing import Any
 import pytest
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._health.observe import is_complete
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._health.rules.verdict import (
-    ALIVE,
-    DEAD,
-    UNKNOWN,
-    Verdict,
-)
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._health.rules.verdict import Health, Verdict
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ModuleError
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.failover import FailoverSpec
@@ -25,27 +20,27 @@ from helpers.specs import to_spec
 
 def make_verdict(verdict: str, seconds: float, samples: int = 5) -> Verdict:
     """Return a verdict that has been the same for this many seconds and samples."""
-    return Verdict(verdict, "", seconds, samples)
+    return Verdict(Health(verdict), "", seconds, samples)
 
 
 @pytest.mark.parametrize(
     ("verdicts", "samples", "seconds", "expected"),
     [
-        ([make_verdict(ALIVE, 60), make_verdict(DEAD, 60)], 5, 60, True),
-        ([make_verdict(ALIVE, 59), make_verdict(DEAD, 59)], 5, 59, False),
-        ([make_verdict(ALIVE, 60, 4), make_verdict(DEAD, 60, 4)], 4, 60, False),
+        ([make_verdict(Health.ALIVE, 60), make_verdict(Health.DEAD, 60)], 5, 60, True),
+        ([make_verdict(Health.ALIVE, 59), make_verdict(Health.DEAD, 59)], 5, 59, False),
+        ([make_verdict(Health.ALIVE, 60, 4), make_verdict(Health.DEAD, 60, 4)], 4, 60, False),
         # A cluster failed during the window, so its last verdict is too recent or has too few samples.
-        ([make_verdict(ALIVE, 60, 6), make_verdict(UNKNOWN, 45)], 6, 60, False),
-        ([make_verdict(ALIVE, 60), make_verdict(UNKNOWN, 60, 4)], 5, 75, False),
-        ([make_verdict(ALIVE, 75, 6), make_verdict(DEAD, 60)], 6, 75, True),
+        ([make_verdict(Health.ALIVE, 60, 6), make_verdict(Health.UNKNOWN, 45)], 6, 60, False),
+        ([make_verdict(Health.ALIVE, 60), make_verdict(Health.UNKNOWN, 60, 4)], 5, 75, False),
+        ([make_verdict(Health.ALIVE, 75, 6), make_verdict(Health.DEAD, 60)], 6, 75, True),
         # A cluster failed in the last sample of the first window, so a second window is needed.
-        ([make_verdict(ALIVE, 120, 9), make_verdict(UNKNOWN, 45, 4)], 9, 120, False),
-        ([make_verdict(ALIVE, 135, 10), make_verdict(DEAD, 60)], 10, 135, True),
+        ([make_verdict(Health.ALIVE, 120, 9), make_verdict(Health.UNKNOWN, 45, 4)], 9, 120, False),
+        ([make_verdict(Health.ALIVE, 135, 10), make_verdict(Health.DEAD, 60)], 10, 135, True),
         # The vantages disagreed during the whole window, and more samples would not help.
-        ([make_verdict(ALIVE, 60), make_verdict(UNKNOWN, 60)], 5, 60, True),
+        ([make_verdict(Health.ALIVE, 60), make_verdict(Health.UNKNOWN, 60)], 5, 60, True),
         # The verdict on a cluster changes all the time.
-        ([make_verdict(ALIVE, 119, 10), make_verdict(UNKNOWN, 15, 2)], 10, 119, False),
-        ([make_verdict(ALIVE, 135, 10), make_verdict(UNKNOWN, 15, 2)], 10, 135, True),
+        ([make_verdict(Health.ALIVE, 119, 10), make_verdict(Health.UNKNOWN, 15, 2)], 10, 119, False),
+        ([make_verdict(Health.ALIVE, 135, 10), make_verdict(Health.UNKNOWN, 15, 2)], 10, 135, True),
         ([], 5, 60, True),
         ([], 4, 60, False),
     ],
@@ -55,7 +50,7 @@ def test_end_of_sampling(verdicts: list[Verdict], samples: int, seconds: float, 
 
 
 def test_single_sample() -> None:
-    assert is_complete([make_verdict(UNKNOWN, 0, 1)], 1, 0.0, 0.0, 1)
+    assert is_complete([make_verdict(Health.UNKNOWN, 0, 1)], 1, 0.0, 0.0, 1)
 
 
 MARK = {"names": ["k8s-2"], "accept": [], "simulate": False}

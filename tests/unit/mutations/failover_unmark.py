@@ -52,7 +52,7 @@ MUTATIONS: Mutations = {
         ("empty >= min(2, quorum(voters))", "empty >= min(1, quorum(voters))", "one of three"),
         (".get(member.database, 0)", ".get(member.database, 3)", "one of an unknown number"),
         ("empty_by_database[member.database], state", "len(empty_by_database), state", "one of each of two databases"),
-        (" if member.state == EMPTY)", ")", "one of three"),
+        (" if member.state == ReturnState.EMPTY)", ")", "one of three"),
     ],
     (
         "_failover/rules/unmark.py",

@@ -10,9 +10,9 @@ from helpers.mutations import Mutations
 _LOSS = ("_etcd/restore/rules/quorum_loss.py", "_etcd/restore/rules/test_quorum_loss.py")
 MUTATIONS: Mutations = {
     (*_LOSS, "test_findings"): [
-        ("if voter.state == UNCLEAR]", "if False]", "it is not clear"),
+        ("if voter.state == MemberCondition.UNCLEAR]", "if False]", "it is not clear"),
         (
-            "if any(member.state == QUORUM for member in members):\n        return [_report",
+            "if any(member.state == MemberCondition.QUORUM for member in members):\n        return [_report",
             "if False:\n        return [_report",
             "one member has a quorum",
         ),
@@ -22,18 +22,18 @@ MUTATIONS: Mutations = {
             "two respond without a leader",
         ),
         ("elif survivor is None and not findings:", "elif False:", "nobody responds"),
-        ("if member.state != LEARNER and", "if", "a learner and one of two voters"),
+        ("if member.state != MemberCondition.LEARNER and", "if", "a learner and one of two voters"),
         ("if sorted(given_up) != lost:", "if not given_up:", "only one named"),
         ("if sorted(given_up) != lost:", "if not {*lost} <= {*given_up}:", "one more named"),
         ("if sorted(given_up) != lost:", "if {*given_up} != {*lost}:", "named twice"),
         ("if sorted(given_up) != lost:", "if given_up and sorted(given_up) != lost:", "not named"),
     ],
     (*_LOSS, "test_lost_clusters_must_be_marked"): [
-        ("if member.state == LOST and not member.is_cut_off]", "if False]", None),
-        ("if member.state == LOST and not member.is_cut_off]", "if not member.is_cut_off]", None),
+        ("if member.state == MemberCondition.LOST and not member.is_cut_off]", "if False]", None),
+        ("if member.state == MemberCondition.LOST and not member.is_cut_off]", "if not member.is_cut_off]", None),
     ],
     (*_LOSS, "test_survivor"): [
-        ("if voter.state == ALONE]", "]", "the best is lost"),
+        ("if voter.state == MemberCondition.ALONE]", "]", "the best is lost"),
         ("(voter.revision, voter.pod)", "voter.pod", "the first"),
     ],
     (*_LOSS, "test_lost_members_that_may_start"): [
@@ -47,10 +47,10 @@ MUTATIONS: Mutations = {
     ],
     (*_LOSS, "test_members_of_another_etcd"): [
         ("and member.cluster_id != survivor.cluster_id", "", None),
-        ("if survivor is None or any(member.state == QUORUM for member in members):", "if survivor is None:", None),
+        ("if survivor is None or any(member.state == MemberCondition.QUORUM for member in members):", "if survivor is None:", None),
     ],
     (*_LOSS, "test_names_of_lost_members"): [
-        ("if voter.state == LOST)", ")", None),
+        ("if voter.state == MemberCondition.LOST)", ")", None),
     ],
     (
         "_etcd/restore/rules/progress.py",
@@ -69,6 +69,6 @@ MUTATIONS: Mutations = {
         ("if missing and not was_begun:", "if False:", "a member is missing"),
         ("if keys and not was_begun:", "if keys:", "an interrupted run, with keys"),
         ("if keys and not was_begun:", "if False:", "it has keys"),
-        ("if voter.state != QUORUM]", "if False]", "a member is missing"),
+        ("if voter.state != MemberCondition.QUORUM]", "if False]", "a member is missing"),
     ],
 }

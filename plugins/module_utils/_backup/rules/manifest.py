@@ -13,10 +13,13 @@ from collections.abc import Iterable, Mapping
 from dataclasses import asdict, dataclass, fields
 
 # States of a backup: being saved, complete, being deleted.
-SAVING, COMPLETE, DELETING = "saving", "complete", "deleting"
+SAVING = "saving"
+COMPLETE = "complete"
+DELETING = "deleting"
 TIME_FORMAT = "%Y%m%dT%H%M%SZ"
 _CREATOR = {"created_by": "kubeblocks.multicluster", "format": 1}
-MANIFEST, SNAPSHOT = ".json", ".db"
+MANIFEST = ".json"
+SNAPSHOT = ".db"
 
 
 @dataclass(frozen=True)

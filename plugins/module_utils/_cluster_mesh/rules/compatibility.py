@@ -79,10 +79,8 @@ def check_cas(
     )
     if valid and valid[first]["left"] < days * _DAY:
         left = max(0, int(valid[first]["left"] // _DAY))
-        message, impact = (
-            f"the CA expires in {left} days",
-            f"certificates that are valid for {days} days would outlive it",
-        )
+        message = f"the CA expires in {left} days"
+        impact = f"certificates that are valid for {days} days would outlive it"
         findings.append(Finding("mesh.ca_expires", first, message, impact, "Rotate the CA with tls.caBundle"))
     return findings
 
@@ -99,18 +97,14 @@ def _check_other_networks(config: MeshConfig, cluster: Mapping[str, Any]) -> lis
     """Return findings if a cluster has another network plugin, or another Service has the NodePort of the mesh API."""
     findings = []
     if cluster.get("cni"):
-        message, impact = (
-            f"another network plugin is installed ({shorten_list(cluster['cni'])})",
-            "two network plugins would conflict",
-        )
+        message = f"another network plugin is installed ({shorten_list(cluster['cni'])})"
+        impact = "two network plugins would conflict"
         remediation = "Set cluster_mesh_id of this host to 0, or migrate the cluster to Cilium first"
         findings.append(Finding("mesh.other_network", config.context, message, impact, remediation))
     holder = (cluster.get("node_ports") or {}).get(config.node_port)
     if config.service_type == NODE_PORT and holder and holder != "kube-system/clustermesh-apiserver":
-        message, impact = (
-            f"NodePort {config.node_port} belongs to Service {holder}",
-            "the Service of its mesh API could not be created",
-        )
+        message = f"NodePort {config.node_port} belongs to Service {holder}"
+        impact = "the Service of its mesh API could not be created"
         findings.append(
             Finding("mesh.node_port", config.context, message, impact, "Set cluster_mesh_node_port to another")
         )
@@ -122,10 +116,8 @@ def _check_cilium(config: MeshConfig, cilium: Mapping[str, Any] | None) -> list[
     if cilium is None:
         return []
     if not cilium["version"]:
-        message, impact = (
-            "its Cilium is not the Helm release cilium in kube-system",
-            "Helm does not take over objects that it did not create",
-        )
+        message = "its Cilium is not the Helm release cilium in kube-system"
+        impact = "Helm does not take over objects that it did not create"
         remediation = "Set cluster_mesh_manage to false and manage it yourself, or reinstall it with Helm"
         return [Finding("mesh.no_helm_release", config.context, message, impact, remediation)]
     differing = find_fixed_differences(config, cilium["config"])
@@ -195,7 +187,8 @@ def _check_version_step(config: MeshConfig, installed: str) -> list[Finding]:
         return []
     message = f"it runs Cilium {installed}, but {config.version} is configured"
     if step < 1:
-        impact, remediation = "downgrades are not supported", f"Set cluster_mesh_version to {installed} or newer"
+        impact = "downgrades are not supported"
+        remediation = f"Set cluster_mesh_version to {installed} or newer"
     else:
         impact = "Cilium can only be upgraded by one minor version at a time"
         remediation = "Set cluster_mesh_version to a release of the next minor version first"
@@ -209,9 +202,11 @@ def _check_nodes(config: MeshConfig, cluster: Mapping[str, Any]) -> list[Finding
     for kernel in sorted(set(cluster.get("kernels") or ())):
         number = tuple(int(part) for part in re.findall(r"\d+", kernel)[:2])
         if number < _OLDEST_KERNEL and ".el8" not in kernel:
-            message, remediation = f"a node has kernel {kernel}", "Upgrade it to 5.10 or newer"
+            message = f"a node has kernel {kernel}"
+            remediation = "Upgrade it to 5.10 or newer"
             findings.append(Finding("mesh.kernel", config.context, message, impact, remediation))
     for architecture in sorted(set(cluster.get("architectures") or ()) - set(_ARCHITECTURES)):
-        message, remediation = f"a node has architecture {architecture}", "Use nodes with amd64 or arm64"
+        message = f"a node has architecture {architecture}"
+        remediation = "Use nodes with amd64 or arm64"
         findings.append(Finding("mesh.architecture", config.context, message, impact, remediation))
     return findings

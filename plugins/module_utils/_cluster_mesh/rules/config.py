@@ -17,8 +17,10 @@ from typing import Any
 from ..._findings.finding import Finding, Severity
 from .versions import DEFAULT_VERSION, MINORS, parse_release_minor
 
-NODE_PORT, LOAD_BALANCER = "NodePort", "LoadBalancer"
-TUNNEL, NATIVE = "tunnel", "native"
+NODE_PORT = "NodePort"
+LOAD_BALANCER = "LoadBalancer"
+TUNNEL = "tunnel"
+NATIVE = "native"
 MAX_CLUSTERS = (255, 511)
 _NAME_PATTERN = re.compile(r"([a-z0-9][-a-z0-9]*)?[a-z0-9]")
 _NODE_PORTS = range(30000, 32768)
@@ -128,10 +130,8 @@ def _check_max_clusters(config: MeshConfig) -> list[Finding]:
     """Return a finding if the maximum number of clusters is neither 255 nor 511."""
     if config.max_clusters in MAX_CLUSTERS:
         return []
-    message, impact = (
-        f"cluster_mesh_max_clusters is {config.max_clusters}",
-        "Cilium supports only 255 and 511, and it can never be changed",
-    )
+    message = f"cluster_mesh_max_clusters is {config.max_clusters}"
+    impact = "Cilium supports only 255 and 511, and it can never be changed"
     return [
         Finding("mesh.max_clusters", config.context, message, impact, "Set it to 255, unless there are more clusters")
     ]
@@ -167,7 +167,8 @@ def _check_pod_cidrs(config: MeshConfig) -> list[Finding]:
         try:
             ipaddress.IPv4Network(text)
         except ValueError as problem:
-            message, impact = f"{text!r} is not a valid IPv4 network ({problem})", "Pods get their addresses from it"
+            message = f"{text!r} is not a valid IPv4 network ({problem})"
+            impact = "Pods get their addresses from it"
             findings.append(
                 Finding("mesh.pod_cidr", config.context, message, impact, _suggest_option("pod_cidrs", "networks"))
             )
@@ -217,10 +218,8 @@ def _check_node_port(config: MeshConfig) -> list[Finding]:
     """Return a finding if the NodePort of the mesh API is outside the default range of Kubernetes."""
     if config.service_type != NODE_PORT or config.node_port in _NODE_PORTS:
         return []
-    message, impact = (
-        f"its mesh API would be at NodePort {config.node_port}",
-        "Kubernetes uses ports from 30000 to 32767",
-    )
+    message = f"its mesh API would be at NodePort {config.node_port}"
+    impact = "Kubernetes uses ports from 30000 to 32767"
     return [
         Finding("mesh.node_port", config.context, message, impact, _suggest_option("node_port", "a port in this range"))
     ]
@@ -277,14 +276,16 @@ def _check_duplicates(members: Sequence[MeshConfig]) -> list[Finding]:
     for one, other in combinations(members, 2):
         both = f"{one.context} and {other.context} both"
         if one.cluster == other.cluster:
-            message, remediation = f"{both} have the name {other.cluster!r}", "Change cluster_mesh_name of one"
+            message = f"{both} have the name {other.cluster!r}"
+            remediation = "Change cluster_mesh_name of one"
             findings.append(
                 Finding(
                     "mesh.name_duplicate", other.context, message, "the mesh identifies clusters by name", remediation
                 )
             )
         if one.id == other.id:
-            message, remediation = f"{both} have the ID {other.id}", "Change cluster_mesh_id of one"
+            message = f"{both} have the ID {other.id}"
+            remediation = "Change cluster_mesh_id of one"
             impact = "their Pods would have the same identities, and both clusters would reject each other"
             findings.append(Finding("mesh.id_duplicate", other.context, message, impact, remediation))
     return findings
@@ -292,10 +293,8 @@ def _check_duplicates(members: Sequence[MeshConfig]) -> list[Finding]:
 
 def _check_pod_overlaps(members: Sequence[MeshConfig]) -> list[Finding]:
     """Return a finding for each pair of Pod networks in different clusters that overlap."""
-    impact, remediation = (
-        "packets for one would reach the other",
-        "Set cluster_mesh_pod_cidrs to different networks in each cluster",
-    )
+    impact = "packets for one would reach the other"
+    remediation = "Set cluster_mesh_pod_cidrs to different networks in each cluster"
     findings = []
     for one, other in combinations(members, 2):
         for first in parse_cidrs(one.pod_cidrs):

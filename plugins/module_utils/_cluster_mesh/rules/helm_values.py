@@ -14,7 +14,8 @@ from ..._kube.networks import is_ip
 from .config import NODE_PORT, TUNNEL, MeshConfig
 from .versions import MINORS, Minor, parse_release_minor
 
-CERTGEN, MANAGED = "certgen", "managed"
+CERTGEN = "certgen"
+MANAGED = "managed"
 MESH_PORT = 2379  # port of the mesh API behind a load balancer
 _SCHEDULE = "0 0 1 */4 *"
 _REGISTRY = "quay.io"

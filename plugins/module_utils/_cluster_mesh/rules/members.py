@@ -44,10 +44,8 @@ def check_networks(configs: Iterable[MeshConfig], clusters: Mapping[str, Mapping
             ]
             if taken:
                 message = f"its Pod network {network} contains {shorten_list(taken)}"
-                impact, remediation = (
-                    "packets to these addresses would go to Pods",
-                    "Set cluster_mesh_pod_cidrs to other networks",
-                )
+                impact = "packets to these addresses would go to Pods"
+                remediation = "Set cluster_mesh_pod_cidrs to other networks"
                 findings.append(Finding("mesh.pod_network", config.context, message, impact, remediation))
     return findings
 
@@ -61,7 +59,8 @@ def check_nodes(configs: Iterable[MeshConfig], clusters: Mapping[str, Mapping[st
     members = [config for config in select_members(configs) if config.context in clusters]
     findings = []
     for config in members:
-        count, networks = clusters[config.context]["nodes"], parse_cidrs(config.pod_cidrs)
+        count = clusters[config.context]["nodes"]
+        networks = parse_cidrs(config.pod_cidrs)
         capacity = sum(2 ** max(0, config.mask_size - network.prefixlen) for network in networks)
         if networks and count > capacity:
             message = (

@@ -15,7 +15,9 @@ from ..._kubeblocks.rules.database import POD_NAME_LABEL, Database
 from ..._kubeblocks.rules.services import LINK_LABEL, MEMBER_LABEL, get_load_balancer_addresses, get_ports
 
 HOST = "host"  # the Ansible host, which is a vantage like the contexts
-ADVERTISED, PEER, MESH = "advertised", "peer", "mesh"
+ADVERTISED = "advertised"
+PEER = "peer"
+MESH = "mesh"
 
 
 class Address(TypedDict):
@@ -119,11 +121,13 @@ def _get_client_addresses(
 
     A NodePort Service is reached at the address of the member's node, which ``sample`` has.
     """
-    kind, metadata = service["spec"].get("type"), service["metadata"]
+    kind = service["spec"].get("type")
+    metadata = service["metadata"]
     if kind == "LoadBalancer":
         return [("load_balancer", host, client_port) for host in get_load_balancer_addresses(service)]
     if kind == "NodePort":
-        node, port = (sample or {}).get("node_address", ""), service["spec"]["ports"][0].get("nodePort")
+        node = (sample or {}).get("node_address", "")
+        port = service["spec"]["ports"][0].get("nodePort")
         return [("node_port", node, port)] if node and port in range(2**16) else []
     return [(MESH, f"{metadata['name']}.{metadata['namespace']}.svc", client_port)]
 
@@ -205,7 +209,8 @@ def _describe_moved_address(context: str, service: Mapping[str, Any], listed: Ma
 
     A Service without any address is not reported.
     """
-    pod, current = service["spec"]["selector"][POD_NAME_LABEL], get_load_balancer_addresses(service)
+    pod = service["spec"]["selector"][POD_NAME_LABEL]
+    current = get_load_balancer_addresses(service)
     member = listed.get(pod, {})
     advertised = sorted({urlsplit(url).hostname or "" for url in member.get("peer_urls", [])})
     if not current or set(advertised) <= set(current):

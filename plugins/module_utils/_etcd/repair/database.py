@@ -53,7 +53,8 @@ def repair_database(module: Module[RepairSpec], database: Database) -> dict[str,
     were ``left_out`` because their clusters are marked. Raises ApiError, and ModuleError if there is no quorum or some
     members cannot be repaired.
     """
-    spec, client = module.spec, module.client()
+    spec = module.spec
+    client = module.client()
     observer = _make_observer(client, spec, database)
     aside = _set_old_data_aside(module, client, observer)
     observation = await_quorum(module, observer)
@@ -136,7 +137,8 @@ def _settle_restore(client: Client, spec: SharedSpec, observer: Observer, facts:
     That may be another etcd than the last restore has made, and members that are not there yet may return with other
     data. If all members are healthy, the restore is dropped from the record.
     """
-    namespace, key = spec.operator_namespace, observer.database.key
+    namespace = spec.operator_namespace
+    key = observer.database.key
     restore = read_restores(client, namespace).get(key)
     if restore:
         missing = {member.pod: member.context for member in facts.members if not member.is_healthy}
@@ -193,7 +195,8 @@ def _show_plan(
 
     ``copies`` has the lines about missing objects and new volumes.
     """
-    members, plan = format_members(observation.facts), [*copies, *format_steps(steps)]
+    members = format_members(observation.facts)
+    plan = [*copies, *format_steps(steps)]
     if observation.is_full:
         members.append("The database has reached its quota, and refuses writes")
     module.display(*members, *plan)

@@ -16,7 +16,8 @@ from ..etcdctl import ADDRESSES, ETCD_CONTAINER, MemberPod, choose_container
 from .rules.disk import Disk, parse_disk
 
 _READ_SECONDS = 10.0
-_TRIES, _PAUSE = 4, 1.0
+_TRIES = 4
+_PAUSE = 1.0
 _EMPTY_SECONDS = 120.0
 _START_SECONDS = 120.0
 READ_SCRIPT = r"""
@@ -46,7 +47,8 @@ for try in 1 2 3 4 5; do
 done
 has_state
 """
-_NEW, EXISTING = "new", "existing"
+_NEW = "new"
+EXISTING = "existing"
 # etcd cannot start while there is a file in place of its data folder.
 _BLOCK_SCRIPT = r"""
 shopt -s nullglob

@@ -42,7 +42,9 @@ from .open_log import read_open_log
 from .rules.disk import Disk
 from .rules.given_up import EMPTY, OLD, REPAIRED, UNCLEAR, Traces, find_state
 
-_SECONDS, _DISK_SECONDS, _END_SECONDS = 90.0, 15.0, 10.0
+_SECONDS = 90.0
+_DISK_SECONDS = 15.0
+_END_SECONDS = 10.0
 
 
 @dataclass(frozen=True)
@@ -99,8 +101,9 @@ def _set_aside_all(
     """
     namespace = module.spec.operator_namespace
     databases, records, former = _read_present(control_plane, namespace)
-    for key in [] if module.check_mode else former:
-        write_restore(control_plane, namespace, key, None)
+    if not module.check_mode:
+        for key in former:
+            write_restore(control_plane, namespace, key, None)
     restores = {key: finished for key, restore in records.items() if (finished := get_finished(restore))}
     if not restores:
         return []
@@ -170,7 +173,8 @@ def _find_member(client: Client, member: _Member) -> _Found:
     body = client.get(f"/api/v1/namespaces/{member.namespace}/pods/{member.pod}")
     if body is None or has_ended(body):
         return _Found(Traces(has_pod=False, has_volume=_has_volume(client, member)))
-    pod, disks = MemberPod(client, member.namespace, member.pod, choose_container(body, AGENT_CONTAINER)), {}
+    pod = MemberPod(client, member.namespace, member.pod, choose_container(body, AGENT_CONTAINER))
+    disks = {}
 
     def find_missing() -> list[str]:
         disks.update(read_disks({member.pod: pod})[0])

@@ -240,7 +240,8 @@ def has_lost_data(observation: Observation, name: str, member_id: str) -> bool:
 
 def _compare_data(observation: Observation) -> EtcdFacts:
     """Compare the hashes of the healthy members' keys, and return the facts with the differing members as damaged."""
-    facts, pods = observation.facts, observation.pods.reachable
+    facts = observation.facts
+    pods = observation.pods.reachable
     healthy = [member.pod for member in facts.members if member.is_healthy]
     revision = min(observation.statuses[name].revision for name in healthy)
 

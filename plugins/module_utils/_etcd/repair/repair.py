@@ -169,8 +169,10 @@ class Repair:
 
         Everything but the disks is changed through another, healthy member. Raises ApiError.
         """
-        observation, member_id = self.observation, f"{int(step.member_id or 0):x}"
-        survivor, listed = observation.pods.reachable[observation.choose_survivor(step.pod)], observation.facts.listed
+        observation = self.observation
+        member_id = f"{int(step.member_id or 0):x}"
+        survivor = observation.pods.reachable[observation.choose_survivor(step.pod)]
+        listed = observation.facts.listed
         disk = observation.disks.get(step.pod)
         if action in (REMOVE, ADD) and disk and not disk.member_id:
             prevent_start(self._get_pod(step), disk)
@@ -186,7 +188,8 @@ class Repair:
         elif action == DISARM:
             survivor.etcdctl("alarm", "disarm")
         elif action == EMPTY:
-            pod, disk = self._get_pod(step), observation.disks[step.pod]
+            pod = self._get_pod(step)
+            disk = observation.disks[step.pod]
             is_other = disk.cluster_id != observation.statuses[observation.survivor].cluster_id
             kept = empty_disk(pod, disk, listed, is_kept=self.observer.keeps_data or is_other)
             if kept:

@@ -41,7 +41,8 @@ def free_space(module: Module, observation: Observation) -> list[str]:
         if not is_skipped:
             pod.etcdctl("defrag", timeout=_LONG_SECONDS)
             _await_member(pod)
-        size, quota = read_status(pod).size, _read_quota(pod)
+        size = read_status(pod).size
+        quota = _read_quota(pod)
         lines.append(
             f"{name}: {format_size(statuses[name].size)} before, {format_size(size)} of {format_size(quota)} now"
             + (", not defragmented, because its volume has no room for a second copy" if is_skipped else "")

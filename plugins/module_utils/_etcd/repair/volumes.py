@@ -30,7 +30,8 @@ def plan_volumes(
     A member that works only gets a new volume if that is larger, so a second run changes nothing. Raises ModuleError if
     a Pod is no member or is in a marked cluster, or if the volumes would grow and not all members are named.
     """
-    database, sizes = observer.database, {}
+    database = observer.database
+    sizes = {}
     members = {each.pod: each for each in observation.facts.members}
     for pod in module.spec.new_volumes:
         if pod not in members:
@@ -83,7 +84,8 @@ def replace_volume(module: Module, control: Client, observer: Observer, pod: str
     It first checks that the volume is not needed, and moves the leadership away from the member. Afterwards the member
     has an empty disk, and is still in the member list. Raises ApiError and ModuleError.
     """
-    database, observation = observer.database, await_quorum(module, observer)
+    database = observer.database
+    observation = await_quorum(module, observer)
     require_unneeded_volume(observer, observation.facts, pod)
     module.display(describe_volume(pod, size))
     if pod in observation.statuses and observation.statuses[pod].is_leader:
@@ -95,7 +97,8 @@ def replace_volume(module: Module, control: Client, observer: Observer, pod: str
         raise ModuleError(
             f"{database.key}: cannot enlarge its volumes while a cluster is marked. Use the old etcd_storage."
         )
-    client, path = observer.clients[database.get_context(pod)], get_pod_path(database, pod)
+    client = observer.clients[database.get_context(pod)]
+    path = get_pod_path(database, pod)
     volumes = Volumes(module, control, observer.available_clients, database, size)
     volumes.replace(pod, force=True)  # if its node returns, the old Pod is no longer a member
     await_volume(module, pod, lambda: [] if choose_container(client.get(path) or {}) else ["its new Pod does not run"])

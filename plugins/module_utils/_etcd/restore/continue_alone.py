@@ -18,7 +18,7 @@ from . import member_data
 from .database import START_SECONDS, RestoredDatabase
 from .member_state import read_state
 from .rules.progress import CLEAN, FINISHED, PREPARE, choose_step
-from .rules.quorum_loss import LOST, QUORUM, UNCLEAR, Voter, check_restore, choose_survivor, find_lost
+from .rules.quorum_loss import MemberCondition, Voter, check_restore, choose_survivor, find_lost
 from .view import MembersView
 
 _CLEAR_SECONDS = 60.0  # for an API server that does not respond for a moment
@@ -39,7 +39,7 @@ def continue_alone(target: RestoredDatabase) -> dict[str, Any]:
     with target.locked():
         restore = read_restore(target.control_plane, target.namespace, target.key, target.uid)
         view = _await_source(target, restore) if restore and is_interrupted(restore) else target.read_view()
-        working = [voter for voter in view.voters if voter.state == QUORUM]
+        working = [voter for voter in view.voters if voter.state == MemberCondition.QUORUM]
         finished = get_finished(restore)
         if working and _is_known(restore, working[0], target.module.spec.give_up):
             return _finish(target, view, working, restore)
@@ -69,7 +69,9 @@ def _await_source(target: RestoredDatabase, interrupted: Restore) -> MembersView
 
     def find_missing() -> list[str]:
         views.append(target.read_view())
-        waiting = [voter for voter in views[-1].voters if not voter.cluster_id or voter.state == UNCLEAR]
+        waiting = [
+            voter for voter in views[-1].voters if not voter.cluster_id or voter.state == MemberCondition.UNCLEAR
+        ]
         missing = [f"{voter}: {voter.reason}" for voter in waiting if voter.pod == source]
         if missing and (pod := views[-1].pods.get(source)):
             target.require_identity([pod])
@@ -101,7 +103,7 @@ def _wait_for_members(target: RestoredDatabase) -> None:
 
     def missing() -> list[str]:
         voters = target.read_view().voters
-        has_quorum = any(voter.state == QUORUM for voter in voters)
+        has_quorum = any(voter.state == MemberCondition.QUORUM for voter in voters)
         return [] if has_quorum else [f"{voter}: {voter.reason}" for voter in voters if voter.reason] or ["no quorum"]
 
     timeout = 0 if target.module.check_mode else target.module.spec.wait_timeout
@@ -139,7 +141,7 @@ def _settle(target: RestoredDatabase, view: MembersView, working: Sequence[Voter
             f"{target.key}: the former etcd and the restored one accept writes. Nothing was changed. Find out which "
             f"one has the right data, and run repair with its ID in repair_cluster_id:\n{lines}"
         )
-    if any(voter.pod == source and voter.state != LOST for voter in view.voters):
+    if any(voter.pod == source and voter.state != MemberCondition.LOST for voter in view.voters):
         _complete(target, restore, view.pods[source])
     elif working[0].cluster_id == restore.get("cluster_id"):
         # The lost members have returned, and the source is lost now. It may have restored data that nobody needs.
@@ -156,7 +158,8 @@ def _restore(target: RestoredDatabase, survivor: Voter, view: MembersView, befor
     restore, if some of its members are not repaired yet. Raises ModuleError if the lost members return in time, and the
     old etcd goes on.
     """
-    pod, timeout = view.pods[survivor.pod], target.module.spec.timeout
+    pod = view.pods[survivor.pod]
+    timeout = target.module.spec.timeout
     target.require_identity([pod])
     others = [name for name in target.database.pods if name != survivor.pod]
     restore: Restore = {
@@ -208,7 +211,7 @@ def _has_quorum(target: RestoredDatabase, pod: MemberPod) -> bool:
         except ApiError as problem:
             return [problem.reason]
         states.append(member.state)
-        return [member.reason] if member.state == UNCLEAR else []
+        return [member.reason] if member.state == MemberCondition.UNCLEAR else []
 
     subject = f"{target.key}: checking whether {pod.name} has a quorum"
     if missing := wait_until(find_missing, _CLEAR_SECONDS, target.module.display, subject=subject):
@@ -216,7 +219,7 @@ def _has_quorum(target: RestoredDatabase, pod: MemberPod) -> bool:
             f"{target.key}: cannot restore it now: it is not clear whether {pod.name} has a quorum: {missing[0]}. "
             "Run again later. The run continues from here."
         )
-    return states[-1] == QUORUM
+    return states[-1] == MemberCondition.QUORUM
 
 
 def _complete(target: RestoredDatabase, restore: Restore, pod: MemberPod) -> bool:

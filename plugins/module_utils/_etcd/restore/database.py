@@ -25,7 +25,7 @@ from ..etcdctl import SHORT_GRACE, MemberPod
 from ..rules.backup_source import find_space_problem
 from ..volume import read_sizes
 from .member_state import read_state
-from .rules.quorum_loss import QUORUM
+from .rules.quorum_loss import MemberCondition
 from .view import MembersView, read_view
 
 START_SECONDS = 300  # until restarted members have a quorum; Kubernetes may wait before it starts a container again
@@ -49,7 +49,8 @@ class RestoredDatabase:
 
         Raises ApiError if the Cluster cannot be read.
         """
-        spec, client = module.spec, module.client()
+        spec = module.spec
+        client = module.client()
         clients = Contexts(spec).clients()
         cluster = client.get(cluster_path(database.namespace, database.name), missing_ok=False)
         return cls(module, client, clients, database, spec.operator_namespace, cluster["metadata"]["uid"], prefixes)
@@ -130,7 +131,7 @@ def _find_problem(pod: MemberPod, *, is_alone: bool) -> str:
         member = read_state(pod)
     except ApiError as problem:
         return f"{pod.name}: {problem.reason}"
-    has_quorum = member.state == QUORUM
+    has_quorum = member.state == MemberCondition.QUORUM
     if not member.is_current and not (is_alone and has_quorum):
         pod.restart_etcd(SHORT_GRACE)  # the first request may have been lost
         return f"{pod.name}: not restarted yet"

@@ -19,7 +19,7 @@ from . import member_data
 from .database import RestoredDatabase
 from .rules.new_database import check_new_database
 from .rules.progress import NONE, OUTDATED, USED
-from .rules.quorum_loss import QUORUM
+from .rules.quorum_loss import MemberCondition
 from .view import MembersView
 
 _COUNT = ("--prefix", "--keys-only", "--limit=1")
@@ -69,7 +69,7 @@ def _count_keys(target: RestoredDatabase, view: MembersView) -> int:
 
     Returns 0 without a quorum, in which case the restore is refused anyway.
     """
-    working = [view.pods[voter.pod] for voter in view.voters if voter.state == QUORUM]
+    working = [view.pods[voter.pod] for voter in view.voters if voter.state == MemberCondition.QUORUM]
     if not working:
         return 0
     # An etcd that others already use may require a user.
@@ -137,7 +137,8 @@ def _prepare(
     target: RestoredDatabase, pods: Mapping[str, MemberPod], path: Path, backup: Backup, restore: Restore
 ) -> None:
     """Send the snapshot to each member and restore it next to the member's data, unless an earlier run has."""
-    timeout, token = target.module.spec.timeout, restore["token"]
+    timeout = target.module.spec.timeout
+    token = restore["token"]
     lacking = {name: pod for name, pod in pods.items() if member_data.read_progress(pod, token) in (NONE, OUTDATED)}
 
     def prepare(name: str) -> None:

@@ -18,7 +18,7 @@ from ..rules.etcdctl import find_reason, is_user_missing, parse_output
 from ..rules.member_status import MemberStatus, parse_status
 from ..rules.members import parse_member_list
 from ..volume import read_sizes
-from .rules.quorum_loss import ALONE, LEARNER, QUORUM, UNCLEAR
+from .rules.quorum_loss import MemberCondition
 
 _SECONDS = 20.0
 _COPY_SECONDS = 600.0
@@ -44,7 +44,7 @@ etcdutl snapshot status "$copy/db" --write-out=json
 class RestoredMember:
     """Describe one running member for a restore: whether it has a quorum, and which data it uses."""
 
-    state: str  # QUORUM, ALONE, UNCLEAR or LEARNER
+    state: MemberCondition
     reason: str  # why the member has no quorum
     cluster_id: str  # the ID of the etcd whose data the member uses
     is_current: bool  # whether that data is still in its place, and has not been replaced
@@ -66,27 +66,30 @@ def read_state(pod: MemberPod) -> RestoredMember:
     status = parse_status(parse_output(answer))
     state, reason = _find_state(*results[2])
     members = parse_member_list(listed).members
-    if state == ALONE:
+    if state == MemberCondition.ALONE:
         entry = next((each for each in members if each["id"] == log.member_id), None)
         if entry is None and status is None:
-            state, reason = UNCLEAR, "it may still be loading its data"
+            state = MemberCondition.UNCLEAR
+            reason = "it may still be loading its data"
         elif entry and entry["learner"]:
-            state = LEARNER
+            state = MemberCondition.LEARNER
     voters = [each["name"] for each in members if not each["learner"]]
     return RestoredMember(state, reason, log.cluster_id, log.is_current, status, voters if all(voters) else ())
 
 
-def _find_state(code: int, output: str) -> tuple[str, str]:
+def _find_state(code: int, output: str) -> tuple[MemberCondition, str]:
     """Return a member's state and the reason for it, from the exit code and output of a linearizable read.
 
     A refusal for lack of a user counts as QUORUM, because etcd checks the user only after it has reached the quorum.
     """
     reason = find_reason(output)
     if not code or is_user_missing(reason):
-        return QUORUM, ""
+        return MemberCondition.QUORUM, ""
     if _NOT_FOR_LEARNERS in reason:
-        return LEARNER, reason
-    return (ALONE if any(part in reason for part in _WITHOUT_QUORUM) else UNCLEAR), reason
+        return MemberCondition.LEARNER, reason
+    return (
+        MemberCondition.ALONE if any(part in reason for part in _WITHOUT_QUORUM) else MemberCondition.UNCLEAR
+    ), reason
 
 
 def read_revision(pod: MemberPod) -> int:

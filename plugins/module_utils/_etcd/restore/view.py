@@ -15,7 +15,7 @@ from ..member_pods import MemberPods, find_member_pods
 from ..repair.disks import read_disks
 from ..repair.observe import get_agent_pods
 from .member_state import RestoredMember, read_revision, read_state
-from .rules.quorum_loss import ALONE, LOST, UNCLEAR, Voter, give_up_others
+from .rules.quorum_loss import MemberCondition, Voter, give_up_others
 
 _DEADLINE = 660.0  # requests have shorter timeouts, except for copies of large databases
 
@@ -57,7 +57,8 @@ def read_view(clients: Mapping[str, Client], database: Database, marked: Collect
         return _ContextView(found, answers, errors, disks.keys())
 
     views, _late = query_all(contexts, read, 2 * _DEADLINE)
-    voters, pods = [], dict[str, MemberPod]()
+    voters = []
+    pods = dict[str, MemberPod]()
     for pod in database.pods:
         context = database.get_context(pod)
         view = views.get(context, _ContextView(MemberPods(), {}, {}, ()))
@@ -67,9 +68,12 @@ def read_view(clients: Mapping[str, Client], database: Database, marked: Collect
             voters.append(Voter(pod, context, state.state, state.reason, revision, state.cluster_id, state.voters))
             continue
         reason = get_reason(view.errors[pod]) if pod in view.errors else view.found.problems.get(pod, "no answer")
-        is_marked, responds = context in marked, context in view.found.responding
+        is_marked = context in marked
+        responds = context in view.found.responding
         may_start = responds and not is_marked and pod not in view.stoppable
-        voters.append(Voter(pod, context, LOST, reason, is_cut_off=is_marked or responds, may_start=may_start))
+        voters.append(
+            Voter(pod, context, MemberCondition.LOST, reason, is_cut_off=is_marked or responds, may_start=may_start)
+        )
     responding = [context for context, view in views.items() if context in view.found.responding]
     return MembersView(give_up_others(voters), pods, responding)
 
@@ -80,9 +84,9 @@ def _read_member(pod: MemberPod) -> tuple[RestoredMember, int]:
     Raises ApiError if etcd does not run.
     """
     state = read_state(pod)
-    if state.status or state.state != ALONE:
+    if state.status or state.state != MemberCondition.ALONE:
         return state, state.status.revision if state.status else 0
     try:
         return state, read_revision(pod)
     except ApiError as problem:
-        return replace(state, state=UNCLEAR, reason=problem.reason), 0
+        return replace(state, state=MemberCondition.UNCLEAR, reason=problem.reason), 0

@@ -25,10 +25,8 @@ def require_safe_change(context: str, observed: Mapping[str, Any] | None, desire
         return
     metadata = observed["metadata"]
     prefix = f"{context}: cannot change Cluster {metadata['namespace']}/{metadata['name']}"
-    old, new = (
-        metadata.get("annotations", {}).get(PLACEMENT_ANNOTATION, ""),
-        desired["metadata"]["annotations"][PLACEMENT_ANNOTATION],
-    )
+    old = metadata.get("annotations", {}).get(PLACEMENT_ANNOTATION, "")
+    new = desired["metadata"]["annotations"][PLACEMENT_ANNOTATION]
     if old != new:
         raise ModuleError(
             f"{prefix}: its members are placed on {old or 'no contexts'}, but {new} was requested. Another "
@@ -68,11 +66,14 @@ def require_same_tls(observed: Mapping[str, Any] | None, desired: Mapping[str, A
     if observed is None or _get_issuer(observed) == _get_issuer(desired):
         return
     if not has_tls(observed):
-        state, cure = "no TLS, so every Pod that reaches it can read and change it", "set etcd_tls to false"
+        state = "no TLS, so every Pod that reaches it can read and change it"
+        cure = "set etcd_tls to false"
     elif has_tls(desired):
-        state, cure = "certificates that this collection has not made", "remove it from the inventory"
+        state = "certificates that this collection has not made"
+        cure = "remove it from the inventory"
     else:
-        state, cure = "TLS", "set etcd_tls to true"
+        state = "TLS"
+        cure = "set etcd_tls to true"
     raise ModuleError(
         f"{observed['metadata']['namespace']}/{observed['metadata']['name']} is left as it is: it has {state}, and "
         f"that cannot be changed. To keep it, {cure}. Or move its data to a new etcd with backup and restore."

@@ -24,7 +24,8 @@ ETCD = "etcd"  # name of the engine, and prefix of its ComponentDefinitions
 # to all clusters, and take the address from any of them.
 _UNIQUE_SERVICE = {UNIQUE_KEY: UNIQUE}
 PRIORITY = "priorityClassName"
-_SCHEDULING, _SETTINGS = ("nodeSelector", "tolerations"), "kubeblocks.multicluster/pod-settings"
+_SCHEDULING = ("nodeSelector", "tolerations")
+_SETTINGS = "kubeblocks.multicluster/pod-settings"
 # KubeBlocks writes labels and annotations into running Pods, and removes none. A webhook only reads those of new Pods.
 # With another value of this variable, the operator replaces the Pods one after the other.
 _METADATA_VARIABLE = "POD_METADATA_ID"
@@ -121,7 +122,8 @@ def has_tls(cluster: Mapping[str, Any]) -> bool:
 
 def _make_peer_service(spec: EtcdSpec) -> dict[str, Any]:
     """Return the entry of a Cluster that gives each member a Service through which the others reach it."""
-    exposure, annotations_option = spec.peer_exposure, spec.peer_annotations
+    exposure = spec.peer_exposure
+    annotations_option = spec.peer_annotations
     if exposure == MESH:
         annotations = GLOBAL_SERVICE if annotations_option is None else annotations_option
     else:

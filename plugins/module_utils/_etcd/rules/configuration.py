@@ -18,7 +18,8 @@ from .settings import choose_quota
 TLS_FOLDER = "/etc/pki/tls"  # where the addon mounts the certificates
 # A member with TLS also has these ports, which only programs in its Pod reach. They need no certificate, so they also
 # work when the certificates have expired.
-LOCAL_CLIENT_PORT, LOCAL_PEER_PORT = 2381, 2382
+LOCAL_CLIENT_PORT = 2381
+LOCAL_PEER_PORT = 2382
 METRICS_PORT = 2383  # this port serves none of etcd's keys, and so needs no certificate
 
 # The addon's start script replaces lines that begin with an unquoted key. It ignores quoted keys, which etcd reads all

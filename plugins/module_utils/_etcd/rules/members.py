@@ -52,7 +52,8 @@ def parse_member(entry: Mapping[str, Any]) -> ListedMember:
     Clients can change the URLs, and a member can change its name. So a name that is not a host name becomes "", and
     invalid URLs are left out, which ``has_other_urls`` then shows.
     """
-    peer_urls, client_urls = entry.get("peerURLs") or [], entry.get("clientURLs") or []
+    peer_urls = entry.get("peerURLs") or []
+    client_urls = entry.get("clientURLs") or []
     member: ListedMember = {
         "id": str(int(entry["id"])),
         "name": name if is_host(name := str(entry.get("name", ""))) else "",
@@ -71,7 +72,9 @@ def parse_member_state(text: str) -> MemberState | None:
     Returns None if etcd does not respond yet. ``members`` is only filled for a leader whose linearizable read has
     succeeded.
     """
-    status, version, (cluster_id, members) = _RAFT_STATUS.search(text), _VERSION.search(text), parse_member_list(text)
+    status = _RAFT_STATUS.search(text)
+    version = _VERSION.search(text)
+    (cluster_id, members) = parse_member_list(text)
     if not (status and version and members):
         return None
     raft = json.loads(status[1])
@@ -187,7 +190,8 @@ def parse_member_view(text: str) -> MemberView:
     lists = {"own": MemberList(), "quorum": MemberList()}
     active: dict[str, bool] = {}
     for line in text.splitlines():
-        fields, gauge = line.split(), _ACTIVE.match(line)
+        fields = line.split()
+        gauge = _ACTIVE.match(line)
         if gauge:
             active[gauge[1]] = int(gauge[2]) > 0
         elif fields[:1] == ["api"] and len(fields) == 3:

@@ -100,7 +100,8 @@ def check_policies(
     is the release series, which determines the agent's ports.
     """
     if not _are_isolated(policies, members):
-        message, cure = "no NetworkPolicy closes the agent of KubeBlocks", "Run site"
+        message = "no NetworkPolicy closes the agent of KubeBlocks"
+        cure = "Run site"
     elif names := _list_opening(policies, members, series.agent_ports):
         message = f"NetworkPolicy {shorten_list(names)} opens the agent of KubeBlocks"
         cure = f"Take the ports {' and '.join(map(str, series.agent_ports.values()))} out of it, or the members"

@@ -18,7 +18,8 @@ from ..._kubeblocks.rules.services import (
     expose_service,
 )
 
-CLIENT_PORT, PEER_PORT = 2379, 2380
+CLIENT_PORT = 2379
+PEER_PORT = 2380
 CLIENT_PORT_ENTRY = {"name": "client", "port": CLIENT_PORT, "protocol": "TCP", "targetPort": CLIENT_PORT}
 
 

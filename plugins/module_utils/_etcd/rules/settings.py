@@ -14,20 +14,26 @@ from statistics import median
 
 from ..._kube.quantities import is_size, parse_size
 
-HEARTBEAT, ELECTION = "heartbeat-interval", "election-timeout"
-QUOTA, RETENTION = "quota-backend-bytes", "auto-compaction-retention"
+HEARTBEAT = "heartbeat-interval"
+ELECTION = "election-timeout"
+QUOTA = "quota-backend-bytes"
+RETENTION = "auto-compaction-retention"
 # The number of writes after which etcd saves a snapshot. An update sets it to one for a moment.
-SNAPSHOTS, EACH_WRITE = "snapshot-count", "1"
+SNAPSHOTS = "snapshot-count"
+EACH_WRITE = "1"
 DEFAULTS = {HEARTBEAT: "100", ELECTION: "1000", QUOTA: "0", RETENTION: "0", SNAPSHOTS: "10000"}  # of etcd 3.6
 # The limits of etcd, in milliseconds. It does not start beyond them.
-_MAX_ELECTION, _MIN_HEARTBEATS = 50_000, 5
+_MAX_ELECTION = 50_000
+_MIN_HEARTBEATS = 5
 # By etcd's own advice, a heartbeat takes about as long as a round trip, and an election ten times that.
-_MARGIN, _STEP = 1.25, 50
+_MARGIN = 1.25
+_STEP = 50
 _TOO_LONG = 3
 _ELECTION_HEARTBEATS = 10
 _LINE = re.compile(r'^"?([a-z-]+)"?: *(.*?) *$', re.MULTILINE)
 _RETENTION_FORM = re.compile(r"\d+([smh]|)")
-_DEFAULT_QUOTA, _SMALLEST_QUOTA = 2**31, 2**26
+_DEFAULT_QUOTA = 2**31
+_SMALLEST_QUOTA = 2**26
 _LOG_SIZE = 2**29  # etcd keeps five files of its log, and prepares the next ones: 64 MB each
 _ADDON_SIZE = 2**29  # the public addon copies 400 programs onto the volume, which take 467 MiB
 _USABLE = 0.93  # the share of a volume that its file system leaves for files
@@ -159,7 +165,8 @@ def _choose_election(current: int, heartbeat: int) -> int:
 
 def find_invalid_settings(requested: RequestedSettings, chosen: Mapping[str, str]) -> list[str]:
     """Return a line for each chosen timeout, and each requested quota or retention, that etcd would refuse."""
-    heartbeat, election = int(chosen[HEARTBEAT]), int(chosen[ELECTION])
+    heartbeat = int(chosen[HEARTBEAT])
+    election = int(chosen[ELECTION])
     problems = []
     if heartbeat < 1 or election < _MIN_HEARTBEATS * heartbeat:
         problems.append(

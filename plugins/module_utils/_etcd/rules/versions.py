@@ -12,7 +12,8 @@ from collections.abc import Collection
 _VERSION = re.compile(r"v?(\d+)\.(\d+)(?:\.(\d+))?")
 # Up to 3.5.25, etcd may store the list of its members incompletely, for example after a learner became a voter. It does
 # not use the stored list, but 3.6 does, and then members do not start. A snapshot of the member list prevents that.
-_INCOMPLETE_LISTS, _USES_LISTS = ((3, 5, 0), (3, 5, 26)), (3, 6, 0)
+_INCOMPLETE_LISTS = ((3, 5, 0), (3, 5, 26))
+_USES_LISTS = (3, 6, 0)
 
 
 def parse_version(text: str) -> tuple[int, int, int] | None:
@@ -28,7 +29,8 @@ def find_update_problem(formats: Collection[str], requested: str) -> str:
     of the data that each member reports. That only changes when all members have a new version, so until then they can
     return to the old version.
     """
-    new, old = parse_version(requested), sorted(_parse(formats))
+    new = parse_version(requested)
+    old = sorted(_parse(formats))
     if new is None or not old:
         return ""
     current = f"its data has the format of {old[-1][0]}.{old[-1][1]}"
@@ -52,7 +54,8 @@ def needs_saved_lists(running: Collection[str], requested: str) -> bool:
 
     That is so if the requested version is 3.6 or newer, and any ``running`` version is from 3.5.0 to 3.5.25.
     """
-    new, (first, fixed) = parse_version(requested), _INCOMPLETE_LISTS
+    new = parse_version(requested)
+    (first, fixed) = _INCOMPLETE_LISTS
     return new is not None and new >= _USES_LISTS and any(first <= old < fixed for old in _parse(running))
 
 

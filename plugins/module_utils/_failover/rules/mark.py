@@ -13,14 +13,14 @@ from dataclasses import dataclass
 from typing import Any
 
 from ..._findings.finding import Finding
-from ..._health.rules.verdict import ALIVE, DATA_DOWN, UNKNOWN
+from ..._health.rules.verdict import Health
 from ..._kubeblocks.rules.context_record import (
     ContextIdentity,
     check_duplicate_clusters,
     find_address_doubt,
     find_identity_doubt,
 )
-from ..._kubeblocks.rules.quorum import LOST, NO_SPARE
+from ..._kubeblocks.rules.quorum import Safety
 from ..._report import shorten_list
 from .other_contexts import OTHER_UNREACHABLE, UNREACHABLE, check_other_contexts
 
@@ -36,7 +36,8 @@ RELEASE_DIFFERS = "failover.release_differs"
 OTHER_ADDRESS = "failover.other_address"  # only reported while the cluster is unreachable
 MAJORITY_MARKED = "failover.majority_marked"
 WEAK_EVIDENCE = "failover.weak_evidence"  # failback uses this id too
-QUORUM_LOST, NO_SPARE_RISK = "failover.quorum_lost", "failover.no_spare"
+QUORUM_LOST = "failover.quorum_lost"
+NO_SPARE_RISK = "failover.no_spare"
 STUCK_OPERATION = "failover.stuck_operation"
 MULTIPLE = "failover.multiple"
 RISKS = (
@@ -49,17 +50,18 @@ RISKS = (
     OTHER_UNREACHABLE,
     STUCK_OPERATION,
 )
-FAILURE, MAINTENANCE = "failure", "maintenance"
+FAILURE = "failure"
+MAINTENANCE = "maintenance"
 _ENDLESS_OPERATION = ". Those that wait for unreachable members never end; check their results after failback"
 
 # Verdict that nobody may accept → message, impact, remediation.
 _NOT_DEAD_MESSAGES = {
-    ALIVE: (
+    Health.ALIVE: (
         "its verdict is ALIVE: it responds",
         "the operator would stop managing running members",
         "Do not mark it, or set failover_purpose to maintenance",
     ),
-    DATA_DOWN: (
+    Health.DATA_DOWN: (
         "its verdict is DATA_DOWN: its API server responds, but its members do not",
         "only the operator can repair the members, and a mark would stop it",
         "Repair its Pods or its network. If that takes long, set failover_purpose to maintenance",
@@ -89,7 +91,7 @@ class MarkFacts:
     credentials: Collection[str]  # the contexts in the operator's kubeconfig
     marked: Sequence[str]  # the contexts that are marked now
     identities: Mapping[str, ContextIdentity]  # by context, including that of the control plane
-    verdicts: Mapping[str, str]
+    verdicts: Mapping[str, Health]
     has_control_plane_view: bool  # whether a Pod of the control plane was queried
     databases: Sequence[AffectedDatabase] = ()
     release_problem: str = ""  # why an update of the operator would change more than the marked contexts, or ""
@@ -237,7 +239,8 @@ def _check_duplicates(facts: MarkFacts) -> list[Finding]:
 
 def _check_majority(change: _Change, facts: MarkFacts) -> list[Finding]:
     """Return a refusal if new marks would leave no data plane unmarked, or no majority of all clusters."""
-    total, remaining = len(facts.operator_contexts), len(change.remaining)
+    total = len(facts.operator_contexts)
+    remaining = len(change.remaining)
     if not change.to_mark:
         return []
     if not remaining:
@@ -272,8 +275,8 @@ def _check_verdicts(change: _Change, facts: MarkFacts, purpose: str) -> list[Fin
 
     For maintenance, a context that responds is allowed too, and only an uncertain verdict is refused.
     """
-    accepted_verdicts = (*UNREACHABLE, ALIVE, DATA_DOWN) if purpose == MAINTENANCE else UNREACHABLE
-    verdicts = {context: facts.verdicts.get(context, UNKNOWN) for context in change.to_mark}
+    accepted_verdicts = (*UNREACHABLE, Health.ALIVE, Health.DATA_DOWN) if purpose == MAINTENANCE else UNREACHABLE
+    verdicts = {context: facts.verdicts.get(context, Health.UNKNOWN) for context in change.to_mark}
     return [
         Finding(NOT_DEAD, context, *_NOT_DEAD_MESSAGES[verdict])
         if verdict in _NOT_DEAD_MESSAGES
@@ -283,7 +286,7 @@ def _check_verdicts(change: _Change, facts: MarkFacts, purpose: str) -> list[Fin
     ]
 
 
-def _refuse_weak_evidence(context: str, verdict: str, *, has_control_plane_view: bool) -> Finding:
+def _refuse_weak_evidence(context: str, verdict: Health, *, has_control_plane_view: bool) -> Finding:
     """Return the refusal for a context whose verdict is uncertain.
 
     The user can only accept that refusal if a Pod of the control plane was queried.
@@ -326,7 +329,7 @@ def _check_quorums(change: _Change, facts: MarkFacts) -> list[Finding]:
         quorum = database.quorum or {}
         quorum_message = "no member gave the member list" if database.is_unknown else quorum.get("message", "")
         message = f"database {database.name}, with members in {' and '.join(contexts)}: {quorum_message}"
-        if database.is_unknown or quorum.get("verdict") == LOST:
+        if database.is_unknown or quorum.get("verdict") == Safety.LOST:
             findings.append(
                 Finding(
                     QUORUM_LOST,
@@ -337,7 +340,7 @@ def _check_quorums(change: _Change, facts: MarkFacts) -> list[Finding]:
                     "good, run restore",
                 )
             )
-        elif quorum.get("verdict") == NO_SPARE and database.has_pending_change:
+        elif quorum.get("verdict") == Safety.NO_SPARE and database.has_pending_change:
             findings.append(
                 Finding(
                     NO_SPARE_RISK,
@@ -377,7 +380,7 @@ def _check_unreachable(change: _Change, facts: MarkFacts) -> list[Finding]:
     """Return a risk for each unreachable context that would stay unmarked, if the operator has to restart."""
     if not change.to_mark:
         return []
-    verdicts = {name: facts.verdicts.get(name, UNKNOWN) for name in change.remaining}
+    verdicts = {name: facts.verdicts.get(name, Health.UNKNOWN) for name in change.remaining}
     return check_other_contexts(verdicts, facts.not_responding)
 
 

@@ -140,7 +140,8 @@ def _get_cluster(body: Mapping[str, Any]) -> str:
 def _find_reason(body: Mapping[str, Any], clusters: Mapping[str, Cluster], context: str) -> str:
     """Return why an object is an orphan, or "" if it is not an orphan or that is uncertain."""
     metadata = body["metadata"]
-    labels, namespace = metadata.get("labels") or {}, metadata["namespace"]
+    labels = metadata.get("labels") or {}
+    namespace = metadata["namespace"]
     # The operator records the placement in an annotation. Objects without it were created by another operator, such as
     # one in this cluster.
     contexts = (metadata.get("annotations") or {}).get(PLACEMENT_ANNOTATION, "").split(",")
@@ -194,7 +195,8 @@ def _find_component_reason(body: Mapping[str, Any], component: str, cluster: Clu
 
 def get_pod_name(body: Mapping[str, Any]) -> str:
     """Return the name of the member's Pod that a Pod, Service or volume belongs to, or "" for shared objects."""
-    metadata, kind = body["metadata"], body["kind"]
+    metadata = body["metadata"]
+    kind = body["kind"]
     if kind == "Pod":
         return str(metadata["name"])
     if kind == "Service":

@@ -9,13 +9,13 @@ from __future__ import annotations
 from collections.abc import Collection, Mapping
 
 from ..._findings.finding import Finding
-from ..._health.rules.verdict import API_DOWN, DEAD
+from ..._health.rules.verdict import Health
 
 OTHER_UNREACHABLE = "failover.other_unreachable"  # a risk, which users can accept
-UNREACHABLE = (DEAD, API_DOWN)  # the operator does not start while such a context is not marked
+UNREACHABLE = (Health.DEAD, Health.API_DOWN)  # the operator does not start while such a context is not marked
 
 
-def check_other_contexts(verdicts: Mapping[str, str], not_responding: Collection[str]) -> list[Finding]:
+def check_other_contexts(verdicts: Mapping[str, Health], not_responding: Collection[str]) -> list[Finding]:
     """Return a risk for each context that stays unmarked and is unreachable, so the operator would not start.
 
     ``verdicts`` has the verdict of every context that stays unmarked. ``not_responding`` names the contexts that do not

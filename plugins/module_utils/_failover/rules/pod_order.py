@@ -12,7 +12,8 @@ from collections.abc import Collection, Mapping
 from typing import Any
 
 ORIGINAL = "kubeblocks.multicluster/pod-management-policy"  # annotation with the policy from before the mark
-_ORDERED, _PARALLEL = "OrderedReady", "Parallel"
+_ORDERED = "OrderedReady"
+_PARALLEL = "Parallel"
 
 
 def make_order_patch(instance_set: Mapping[str, Any], affected: Collection[str]) -> dict[str, Any]:
@@ -22,7 +23,8 @@ def make_order_patch(instance_set: Mapping[str, Any], affected: Collection[str])
     policy ``Parallel``, and an annotation with the former policy. All others get that former policy back. The patch is
     empty if nothing has to change.
     """
-    metadata, policy = instance_set["metadata"], instance_set["spec"].get("podManagementPolicy") or _ORDERED
+    metadata = instance_set["metadata"]
+    policy = instance_set["spec"].get("podManagementPolicy") or _ORDERED
     cluster = f"{metadata['namespace']}/{(metadata.get('labels') or {}).get('app.kubernetes.io/instance', '')}"
     original = (metadata.get("annotations") or {}).get(ORIGINAL)
     if cluster in affected and policy != _PARALLEL:

@@ -136,7 +136,8 @@ def choose_copy(
     """
     if not copies:
         return None, "no data plane has a copy of its Cluster. Apply its manifest, then run this again"
-    versions, accepted = list_versions(copies), select_accepted(accept, _COPY_RISK)
+    versions = list_versions(copies)
+    accepted = select_accepted(accept, _COPY_RISK)
     chosen = choose_version(versions, len({*copies, *members}), accepted)
     if chosen and (is_trusted or chosen.id in accepted):
         return chosen.content, ""

@@ -10,11 +10,12 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass, field
+from enum import StrEnum
 from typing import Any
 
 from ..._context_names import RECORD_CONFIG_MAP
 from ..._findings.finding import Finding
-from ..._health.rules.verdict import ALIVE, DATA_DOWN, UNKNOWN
+from ..._health.rules.verdict import Health
 from ..._kubeblocks.rules.context_record import ContextIdentity
 from ..._kubeblocks.rules.quorum import quorum
 from .mark import WEAK_EVIDENCE
@@ -29,55 +30,66 @@ MEMBER_PROBLEM = "failback.member"
 EMPTY_DISK = "failback.empty_disk"
 
 REPORT, ADOPT, DELETE = ORPHAN_ACTIONS = ("report", "adopt", "delete")
-# The states of a member. ANSWERS: it votes and has a quorum. REMOVED: the quorum's member list shows that it was
-# removed. EMPTY: its disk is empty or gone. STATE_UNKNOWN: it does not respond, and nothing shows why.
-ANSWERS, REMOVED, EMPTY, STATE_UNKNOWN = "answers", "removed", "empty", "unknown"
-# The member has a volume but no Pod. UNLISTED: the others are known not to list it. LISTED: otherwise.
-LISTED, UNLISTED = "listed", "unlisted"
-# NEVER_MADE: the member was never created, because its context was marked. FORMER: objects of a deleted Cluster of the
-# same name are in its place.
-NEVER_MADE, FORMER = "never made", "former"
-BEHIND = "behind"  # it does not follow its leader, but cannot harm the others
-_WITHOUT_POD = {LISTED, UNLISTED, NEVER_MADE}  # the operator creates its Pod after the mark is removed
+
+
+class ReturnState(StrEnum):
+    """Name the state of a member in a cluster that has returned."""
+
+    ANSWERS = "answers"  # it votes and has a quorum
+    REMOVED = "removed"  # the member list of the quorum shows that it was removed
+    EMPTY = "empty"  # its disk is empty or gone
+    UNKNOWN = "unknown"  # it does not respond, and nothing shows why
+    LISTED = "listed"  # it has a volume but no Pod, and the other members may still list it
+    UNLISTED = "unlisted"  # it has a volume but no Pod, and the other members are known not to list it
+    NEVER_MADE = "never made"  # it was never created, because its context was marked
+    FORMER = "former"  # objects of a deleted Cluster of the same name are in its place
+    BEHIND = "behind"  # it does not follow its leader, but cannot harm the others
+
+
+_WITHOUT_POD = {
+    ReturnState.LISTED,
+    ReturnState.UNLISTED,
+    ReturnState.NEVER_MADE,
+}  # the operator creates its Pod after the mark is removed
 # State → id, message, impact, remediation.
 _MEMBER_FINDINGS = {
-    REMOVED: (
+    ReturnState.REMOVED: (
         MEMBER_PROBLEM,
         "the others do not know member {name}. It was removed, or has lost its data",
         "it would start with an identity that the other members reject",
         "Run repair with repair_marked: [{context}], then run again",
     ),
-    UNLISTED: (
+    ReturnState.UNLISTED: (
         WEAK_EVIDENCE,
         "the others do not know member {name}, which has a volume but no Pod",
         "the operator creates its Pod after the mark is removed, and it cannot join with its old data",
         "Accept this. Afterwards run this again, and then repair",
     ),
-    LISTED: (
+    ReturnState.LISTED: (
         WEAK_EVIDENCE,
         "member {name} has a volume but no Pod, so its data cannot be checked",
         "the operator creates its Pod after the mark is removed, and the volume may be empty",
         "Check that the volume is the original one, then accept this",
     ),
-    NEVER_MADE: (
+    ReturnState.NEVER_MADE: (
         WEAK_EVIDENCE,
         "member {name} has neither a Pod nor a volume",
         "the operator creates it after the mark is removed, and it may be unable to join",
         "Check that it should exist here, then accept this",
     ),
-    BEHIND: (
+    ReturnState.BEHIND: (
         WEAK_EVIDENCE,
         "member {name} does not follow a primary",
         "the database has one copy less",
         "Run again later. If that lasts, accept this, and run repair",
     ),
-    FORMER: (
+    ReturnState.FORMER: (
         MEMBER_PROBLEM,
         "a Pod or volume of a deleted Cluster has the name of member {name}",
         "the member would start with the data of another etcd and never join its own",
         "Save its data if needed, delete its Pod and PersistentVolumeClaims there, then run again",
     ),
-    STATE_UNKNOWN: (
+    ReturnState.UNKNOWN: (
         MEMBER_PROBLEM,
         "it is unknown whether member {name} can start safely",
         "it may have been removed from its database, or have lost its data",
@@ -103,7 +115,7 @@ def get_member_state(
     read_traces: Callable[[], MemberTraces],
     *,
     was_given_up: bool = False,
-) -> str:
+) -> ReturnState:
     """Return the state of a member in a context that has returned, such as ``ANSWERS`` or ``EMPTY``.
 
     ``member_list`` is the member list of its database, with the health of each member. ``read_traces`` is only called
@@ -112,31 +124,31 @@ def get_member_state(
     """
     listed_member = next((member for member in member_list if member["name"] == pod), None)
     if listed_member and listed_member["voter"] and listed_member["healthy"]:
-        return ANSWERS
+        return ReturnState.ANSWERS
     # Only the quorum's list shows who was removed. The list of a single member may be outdated.
     by_quorum = any(member["by_quorum"] for member in member_list)
     is_listed = listed_member is not None and not was_given_up
     return _get_state_from_traces(read_traces(), by_quorum=by_quorum or was_given_up, is_listed=is_listed)
 
 
-def _get_state_from_traces(traces: MemberTraces, *, by_quorum: bool, is_listed: bool) -> str:
+def _get_state_from_traces(traces: MemberTraces, *, by_quorum: bool, is_listed: bool) -> ReturnState:
     """Return the state of a member that is not a healthy voter, from its Pod, its volumes and the member list.
 
     ``by_quorum`` says whether the member list is reliable, and ``is_listed`` whether the member is in that list.
     """
     was_never_listed = traces.is_former or not traces.was_recorded or (by_quorum and not is_listed)
     if was_never_listed and not traces.pod and not any(traces.claims):
-        return NEVER_MADE
+        return ReturnState.NEVER_MADE
     if traces.is_former:
-        return FORMER
+        return ReturnState.FORMER
     has_volume = bool(traces.claims) and all(phase == "Bound" for phase in traces.claims)
     if by_quorum and not is_listed and traces.pod != "there" and has_volume:
-        return UNLISTED
+        return ReturnState.UNLISTED
     if by_quorum and (not is_listed or traces.last_message == "removed"):
-        return REMOVED
+        return ReturnState.REMOVED
     if traces.pod != "there":
-        return LISTED if has_volume else EMPTY
-    return EMPTY if traces.last_message == "bootstrapped" else STATE_UNKNOWN
+        return ReturnState.LISTED if has_volume else ReturnState.EMPTY
+    return ReturnState.EMPTY if traces.last_message == "bootstrapped" else ReturnState.UNKNOWN
 
 
 @dataclass(frozen=True)
@@ -145,7 +157,7 @@ class ReturningMember:
 
     name: str  # its database and its Pod, such as "etcd/one one-etcd-1"
     database: str
-    state: str  # one of the states above
+    state: ReturnState
     voters: int = 0  # the number of voters of the etcd that its data belongs to
 
 
@@ -154,7 +166,7 @@ class ReturningContext:
     """Hold all facts about a marked context that decide whether its mark may be removed."""
 
     identity: ContextIdentity
-    verdict: str
+    verdict: Health
     is_stable: bool  # whether the verdict has lasted for a whole window
     has_control_plane_view: bool  # whether a Pod of the control plane reached this context
     credential_problem: str = ""  # why the operator's credential does not work there, or "" if it works
@@ -171,7 +183,7 @@ def check_unmark(
     *,
     orphan_action: str,
     delete_claims: Collection[str],
-    other_verdicts: Mapping[str, str] | None = None,
+    other_verdicts: Mapping[str, Health] | None = None,
     not_responding: Collection[str] = (),
 ) -> list[Finding]:
     """Return all refusals to remove the marks of returned contexts, or an empty list if there are none.
@@ -198,15 +210,17 @@ def _lacks_only_pods(returning: ReturningContext) -> bool:
     The operator creates these Pods, but not while the context is marked. If a database has no quorum without them, the
     state of its other members is unknown too, so the verdict can be UNKNOWN.
     """
-    states = {member.state for member in returning.members} - {BEHIND}
-    members_unreachable = returning.verdict == DATA_DOWN or (returning.verdict == UNKNOWN and returning.is_reachable)
-    return members_unreachable and bool(states & _WITHOUT_POD) and states <= {ANSWERS, *_WITHOUT_POD}
+    states = {member.state for member in returning.members} - {ReturnState.BEHIND}
+    members_unreachable = returning.verdict == Health.DATA_DOWN or (
+        returning.verdict == Health.UNKNOWN and returning.is_reachable
+    )
+    return members_unreachable and bool(states & _WITHOUT_POD) and states <= {ReturnState.ANSWERS, *_WITHOUT_POD}
 
 
 def _check_verdict(context: str, returning: ReturningContext) -> list[Finding]:
     """Return refusals unless the context has responded for a whole window, also to a Pod of the control plane."""
     findings: list[Finding] = []
-    answers = returning.verdict == ALIVE or _lacks_only_pods(returning)
+    answers = returning.verdict == Health.ALIVE or _lacks_only_pods(returning)
     if not answers or not returning.is_stable:
         impact = "if the mark is removed too early, the operator restarts and cannot reach the cluster"
         message = "it responds, but not for long enough" if answers else f"its verdict is {returning.verdict}"
@@ -271,7 +285,8 @@ def _check_credential(context: str, returning: ReturningContext) -> list[Finding
                 "Renew the credential with site, then run again",
             )
         )
-    recorded, observed = returning.identity.recorded, returning.identity.observed
+    recorded = returning.identity.recorded
+    observed = returning.identity.observed
     if recorded and observed and observed["ca_hash"] != recorded["ca_hash"]:
         findings.append(
             Finding(
@@ -346,8 +361,8 @@ def _check_members(context: str, returning: ReturningContext) -> list[Finding]:
     """
     findings = []
     for member in returning.members:
-        if member.state not in (ANSWERS, EMPTY):
-            risk, *texts = _MEMBER_FINDINGS.get(member.state, _MEMBER_FINDINGS[STATE_UNKNOWN])
+        if member.state not in (ReturnState.ANSWERS, ReturnState.EMPTY):
+            risk, *texts = _MEMBER_FINDINGS[member.state]
             message, impact, remediation = (text.format(name=member.name, context=context) for text in texts)
             findings.append(Finding(risk, context, message, impact, remediation))
     return findings
@@ -359,7 +374,7 @@ def _check_old_volumes(returning: Mapping[str, ReturningContext]) -> list[Findin
     Such members were given up in a restore. The operator creates their Pods again, with their old volumes.
     """
     members = [(context, each) for context, state in returning.items() for each in state.members]
-    old = [(context, member) for context, member in members if member.state == UNLISTED]
+    old = [(context, member) for context, member in members if member.state == ReturnState.UNLISTED]
     counts = Counter(member.database for _context, member in old)
     return [
         Finding(
@@ -378,12 +393,15 @@ def _check_old_volumes(returning: Mapping[str, ReturningContext]) -> list[Findin
 def _check_empty_disks(returning: Mapping[str, ReturningContext]) -> list[Finding]:
     """Return a refusal for each member whose disk is empty or gone, because it could start a new database."""
     states = [(context, state, member) for context, state in returning.items() for member in state.members]
-    empty_by_database = Counter(member.database for _context, _one, member in states if member.state == EMPTY)
+    empty_by_database = Counter(
+        member.database for _context, _one, member in states if member.state == ReturnState.EMPTY
+    )
     findings: list[Finding] = []
     for context, state, member in states:
-        if member.state != EMPTY:
+        if member.state != ReturnState.EMPTY:
             continue
-        empty, voters = empty_by_database[member.database], state.voters.get(member.database, 0)
+        empty = empty_by_database[member.database]
+        voters = state.voters.get(member.database, 0)
         # Two empty members of a database are dangerous, and so is one that is a quorum, or may be because the number of
         # voters is unknown.
         is_dangerous = empty >= min(2, quorum(voters))

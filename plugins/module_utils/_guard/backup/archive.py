@@ -21,11 +21,14 @@ from typing import NamedTuple
 
 from ..election.election import PRIMARY, UNKNOWN_NUMBERS, Position, State, is_on_history
 
-SEGMENT_BYTES, DAY = 2**24, 86400
+SEGMENT_BYTES = 2**24
+DAY = 86400
 TESTED = "tested"
 WAL_NAME = re.compile(r"[0-9A-F]{24}|[0-9A-F]{8}\.history")
 _FORMAT = "%Y%m%dT%H%M%SZ"
-_TIME, _MEMBER, _HEX = r"(\d{8}T\d{6}Z)", "([-a-z0-9]+)", "([0-9A-F]+)"
+_TIME = r"(\d{8}T\d{6}Z)"
+_MEMBER = "([-a-z0-9]+)"
+_HEX = "([0-9A-F]+)"
 _COPY = re.compile(rf"wal/({WAL_NAME.pattern})/{_TIME}_([0-9a-f]{{64}})_{_MEMBER}\.gz")
 _TAR = re.compile(rf"base/{_TIME}_{_MEMBER}\.tar\.gz")
 _MARK = re.compile(rf"done/{_TIME}_{_TIME}_{_MEMBER}_(\d+)_{_HEX}_{_HEX}_{_HEX}")
@@ -125,7 +128,8 @@ def list_bases(paths: Sequence[str]) -> list[Base]:
     for match in filter(None, map(_MARK.fullmatch, paths)):
         first, timeline, lsn = (int(each, 16) for each in match.groups()[4:])
         with suppress(ValueError):  # a marker with an invalid time was not written by a member
-            ended, began = _parse_time(match[1]), _parse_time(match[2])
+            ended = _parse_time(match[1])
+            began = _parse_time(match[2])
             bases.append(Base(ended, began, match[3], int(match[4]), first, Position(timeline, lsn)))
     return sorted(bases)
 
@@ -161,8 +165,10 @@ class Archive:
     """
 
     def __init__(self, objects: Mapping[str, int], history: str) -> None:
-        self.objects, self.copies = objects, list_copies([*objects])
-        self.timeline, self.forks = find_latest_history([*objects])[0], parse_forks(history)
+        self.objects = objects
+        self.copies = list_copies([*objects])
+        self.timeline = find_latest_history([*objects])[0]
+        self.forks = parse_forks(history)
         names = [name for name in self.copies if "." not in name]
         self.segments = {get_number(name): name for name in names if is_replayed(name, self.timeline, self.forks)}
         self._marked = list_bases([*objects])

@@ -76,7 +76,9 @@ def try_store() -> dict[str, Any]:
 
     Returns an empty dictionary, or raises StoreError.
     """
-    store, path, content = Store(seconds=30), f"trial-{secrets.token_hex(8)}", secrets.token_bytes(16)
+    store = Store(seconds=30)
+    path = f"trial-{secrets.token_hex(8)}"
+    content = secrets.token_bytes(16)
     _check_key(store, [*store.read_archive().objects])
     store.write(path, content)
     is_same = b"".join(store.download(path)) == content

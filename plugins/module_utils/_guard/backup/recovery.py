@@ -155,7 +155,8 @@ def _run_server(folder: Path) -> Iterator[None]:
     This server ignores what ALTER SYSTEM has set. After a success, those settings are written back, without the
     settings for replication, archiving, recovery and read-only transactions.
     """
-    automatic, log = FILES / "postgresql.auto.conf", folder / "log"
+    automatic = FILES / "postgresql.auto.conf"
+    log = folder / "log"
     of_people = _OWN_LINES.sub("", automatic.read_text())
     automatic.write_text("")
     command = ["postgres", "-D", str(FILES), f"--config-file={folder / 'conf'}"]
@@ -217,7 +218,8 @@ def recover(source: Source, finish: Callable[[Path], object], spare: int = 0) ->
     earlier = [each for each in reversed(archive.bases) if each < base and archive.find_last(each) >= source.last]
     base = _unpack_any(store, [base, *earlier[:spare]])
     with tempfile.TemporaryDirectory() as name:
-        folder, files = Path(name), archive.list_files(base, source.last)
+        folder = Path(name)
+        files = archive.list_files(base, source.last)
         (folder / PLAN).write_text(json.dumps({"archive": source.archive, "files": files, "last": source.last}))
         _configure(folder, archive.timeline, stop)
         with _run_server(folder):

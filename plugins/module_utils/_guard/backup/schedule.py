@@ -69,7 +69,8 @@ def _read_copy(store: Store, messages: IO[bytes]) -> Iterator[bytes]:
     Meanwhile, this renews the object in the store that tells the other members that a backup is running.
     """
     options = ["--verbose", "--checkpoint=fast", "--format=tar", "--pgdata=-", "--wal-method=fetch", "--compress=1"]
-    command, signed = ["pg_basebackup", "--username=postgres", *options], time.monotonic()
+    command = ["pg_basebackup", "--username=postgres", *options]
+    signed = time.monotonic()
     with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=messages, env={**os.environ, "LC_ALL": "C"}) as copy:
         while copy.stdout and (chunk := copy.stdout.read(CHUNK)):
             yield chunk
@@ -208,7 +209,8 @@ def main() -> None:
     os.nice(NICE)
     Path("/proc/self/comm").write_text("backups")
     logging.basicConfig(level=logging.INFO, format="%(asctime)s %(levelname)s: backups: %(message)s")
-    schedule, said = Schedule(), ""
+    schedule = Schedule()
+    said = ""
     while True:
         try:
             schedule.step()

@@ -108,7 +108,8 @@ def find_stop_point(source: Source, archive: Archive, base: Base, target: float)
     earlier commits, or if the times of the commits go back across the target.
     """
     limit = datetime.fromtimestamp(target, timezone.utc).strftime(wal_files.TIME_FORMAT)  # noqa: UP017 - Python 3.10
-    timeline, start = archive.timeline, base.end.lsn
+    timeline = archive.timeline
+    start = base.end.lsn
     last: Commit | None = None
     later: Commit | None = None
     enough = source.last  # the last segment that is read

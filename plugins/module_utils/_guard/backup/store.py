@@ -114,7 +114,8 @@ class Store:
     def __init__(self, folder: str = "", seconds: float = 300, is_cancelled: Callable[[], bool] = bool) -> None:
         self.settings = read_settings()
         self.folder: str = folder or self.settings["archive"]
-        self._seconds, self._is_cancelled = seconds, is_cancelled
+        self._seconds = seconds
+        self._is_cancelled = is_cancelled
         try:
             self._variables = _make_variables(self.settings)
         except (OSError, subprocess.CalledProcessError) as problem:
@@ -189,7 +190,8 @@ class Store:
         Nothing runs until the caller iterates. Raises StoreError if rclone fails.
         """
         options = ["--retries=1", "--low-level-retries=3", "--contimeout=10s", "--timeout=60s", "--buffer-size=4M"]
-        command, pipe = [str(RCLONE), *options, *words], subprocess.PIPE
+        command = [str(RCLONE), *options, *words]
+        pipe = subprocess.PIPE
         with tempfile.TemporaryFile() as errors:
             process = subprocess.Popen(command, bufsize=0, stdin=pipe, stdout=pipe, stderr=errors, env=self._variables)
             with process:
@@ -204,7 +206,8 @@ class Store:
 
     def _exchange(self, process: subprocess.Popen[bytes], chunks: Iterable[bytes]) -> Iterator[bytes]:
         """Write all chunks to the input of rclone, close that input, and then yield the output of rclone."""
-        source, target = _get_pipe(process.stdout), _get_pipe(process.stdin)
+        source = _get_pipe(process.stdout)
+        target = _get_pipe(process.stdin)
         os.set_blocking(target.fileno(), False)
         with suppress(BrokenPipeError):  # it has failed, and says why
             for chunk in chunks:

@@ -26,10 +26,12 @@ from .store import Store, StoreError, compress, decompress
 # process of PostgreSQL that has run the command ends.
 FATAL = 200
 # Files in the folder of a restore. REACHED exists when PostgreSQL has asked for the WAL after the last segment.
-PLAN, REACHED = "plan.json", "reached"
+PLAN = "plan.json"
+REACHED = "reached"
 _PRIMARY_SECONDS = 8  # for which a standby lets the primary upload first, so that the store gets a file only once
 _SHARE = 0.25  # the part of the volume that may be filled with WAL that waits for the store
-_SECONDS, _TRIES = 60, 3
+_SECONDS = 60
+_TRIES = 3
 
 
 def _is_too_much() -> bool:
@@ -58,7 +60,8 @@ def upload(store: Store, path: Path) -> None:
     content = path.read_bytes()
     if path.suffix == ".history" and not parse_forks(content.decode()):
         return  # it only stands for a number that an election has skipped
-    digest, present = hashlib.sha256(content).hexdigest(), list_copies([*store.list_objects(f"wal/{path.name}/")])
+    digest = hashlib.sha256(content).hexdigest()
+    present = list_copies([*store.list_objects(f"wal/{path.name}/")])
     if digest not in [each.digest for each in present.get(path.name, ())]:
         written = math.ceil(path.stat().st_mtime)
         store.write(make_copy_path(path.name, written, digest, os.environ[MEMBER_VARIABLE]), compress(content))

@@ -224,7 +224,8 @@ def notice_stop_at_once() -> None:
     signal_stop = _get_function(PostmasterProcess, "signal_stop", "self", "mode")
 
     def signal_and_wait(self: Any, *arguments: Any) -> Any:
-        result, end = signal_stop(self, *arguments), time.monotonic() + 2
+        result = signal_stop(self, *arguments)
+        end = time.monotonic() + 2
         while self.is_running() and time.monotonic() < end:
             time.sleep(0.01)
         return result

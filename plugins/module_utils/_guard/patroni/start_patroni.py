@@ -42,7 +42,9 @@ from . import patches
 from .patroni_api import answers, send
 
 _NAME = Path("/proc/self/comm")
-_PAUSE, _FILE_SECONDS, _ETCD_SECONDS = 0.1, 0.5, 0.5
+_PAUSE = 0.1
+_FILE_SECONDS = 0.5
+_ETCD_SECONDS = 0.5
 _REFUSAL_SECONDS = 10.0  # between two attempts with data that Patroni refuses
 _HEALTH = "/health?exclude=NOSPACE"  # an etcd that is full still serves logins and reads
 _TIMEOUTS = ("keepalives_idle=3", "keepalives_interval=1", "keepalives_count=3", "tcp_user_timeout=6000")
@@ -57,7 +59,8 @@ def order_etcd_hosts(failed_host: str = "") -> str:
 
     Raises ConnectionError with the reason for each member if none is healthy.
     """
-    hosts, reasons = [*list_etcd_hosts()], []
+    hosts = [*list_etcd_hosts()]
+    reasons = []
     if failed_host in hosts:
         following = hosts.index(failed_host) + 1
         hosts = hosts[following:] + hosts[:following]

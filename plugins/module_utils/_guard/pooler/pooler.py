@@ -112,7 +112,8 @@ def _follow_primary(pgbouncer: subprocess.Popen[bytes]) -> None:
 
     connection = None
     while True:
-        connection, is_paused = connection or _connect(float("inf")), False
+        connection = connection or _connect(float("inf"))
+        is_paused = False
         with closing(connection), suppress(psycopg2.Error):
             _await_request(connection)
             is_paused = True
@@ -131,7 +132,8 @@ def _update_peers(relays: Relays) -> str:
     Pods of a Deployment have no numbers, so the IDs come from their addresses. This continues the last section of the
     configuration: a second one of that name would undo the first.
     """
-    own, others = os.environ["POD_IP"], list[str]()
+    own = os.environ["POD_IP"]
+    others = list[str]()
     with suppress(OSError):  # no Pod is in the DNS yet
         others = socket.gethostbyname_ex(os.environ[PEERS_VARIABLE])[2]
     ids = {address: 1 + int(IPv4Address(address)) % _MAX_PEER_ID for address in sorted({own, *others})}

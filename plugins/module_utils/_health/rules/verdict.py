@@ -9,33 +9,53 @@ from __future__ import annotations
 
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, field
+from enum import StrEnum
 from typing import TypedDict
 
-ALIVE, API_DOWN, DATA_DOWN, DEAD = "ALIVE", "API_DOWN", "DATA_DOWN", "DEAD"
-OBSERVER_ISOLATED, UNKNOWN = "OBSERVER_ISOLATED", "UNKNOWN"
+
+class Health(StrEnum):
+    """Name what the observations say about a cluster. ``_MESSAGES`` has the meaning of each value."""
+
+    ALIVE = "ALIVE"
+    API_DOWN = "API_DOWN"
+    DATA_DOWN = "DATA_DOWN"
+    DEAD = "DEAD"
+    OBSERVER_ISOLATED = "OBSERVER_ISOLATED"
+    UNKNOWN = "UNKNOWN"
+
+
 HOST = "host"
 WINDOW, MIN_SAMPLES = 60.0, 5  # seconds and samples for which a verdict must be stable
 SHORTEST_WINDOW, FEWEST_SAMPLES = 10.0, 3  # users cannot choose less, because one late response is no failure
 _MIN_VANTAGES = 2  # vantages that must agree that a cluster is dead
-_YES, _NO, _MIXED, _NOT_CHECKED = "yes", "no", "mixed", "nothing"
+
+
+class _Answer(StrEnum):
+    """Name what the vantages have answered to one question, taken together."""
+
+    YES = "yes"
+    NO = "no"
+    MIXED = "mixed"  # they disagree
+    NOT_CHECKED = "nothing"
+
 
 # What all vantages observed of the API and of the members → verdict.
 _MEANINGS = {
-    (_YES, _YES): ALIVE,
-    (_NO, _YES): API_DOWN,
-    (_NO, _MIXED): API_DOWN,
-    (_YES, _NO): DATA_DOWN,
-    (_NO, _NO): DEAD,
+    (_Answer.YES, _Answer.YES): Health.ALIVE,
+    (_Answer.NO, _Answer.YES): Health.API_DOWN,
+    (_Answer.NO, _Answer.MIXED): Health.API_DOWN,
+    (_Answer.YES, _Answer.NO): Health.DATA_DOWN,
+    (_Answer.NO, _Answer.NO): Health.DEAD,
 }
 # The same for a cluster without members.
-_MEANINGS_WITHOUT_MEMBERS = {_YES: ALIVE, _NO: API_DOWN}
+_MEANINGS_WITHOUT_MEMBERS = {_Answer.YES: Health.ALIVE, _Answer.NO: Health.API_DOWN}
 _MESSAGES = {
-    ALIVE: "it responds",
-    API_DOWN: "its API server does not respond, but other members reach its members, which still vote",
-    DATA_DOWN: "its API server responds, but its members are not reachable",
-    DEAD: "neither its API server nor its members respond to any vantage",
-    OBSERVER_ISOLATED: "this host reaches less than half of the clusters, so the fault may be on its side",
-    UNKNOWN: "the vantages disagree, or not everything could be checked",
+    Health.ALIVE: "it responds",
+    Health.API_DOWN: "its API server does not respond, but other members reach its members, which still vote",
+    Health.DATA_DOWN: "its API server responds, but its members are not reachable",
+    Health.DEAD: "neither its API server nor its members respond to any vantage",
+    Health.OBSERVER_ISOLATED: "this host reaches less than half of the clusters, so the fault may be on its side",
+    Health.UNKNOWN: "the vantages disagree, or not everything could be checked",
 }
 
 
@@ -60,7 +80,7 @@ class Sample(TypedDict):
 class Verdict:
     """Describe what the observations of all vantages say about one cluster, such as ``ALIVE`` or ``DEAD``."""
 
-    verdict: str
+    verdict: Health
     message: str
     seconds: float = 0.0  # for how long the last samples have agreed
     samples: int = 0  # how many of the last samples agree
@@ -94,28 +114,28 @@ def determine_verdict(
     is also UNKNOWN unless at least two vantages have failed to reach its API server.
     """
     if not samples:
-        return Verdict(UNKNOWN, "there are no samples yet")
+        return Verdict(Health.UNKNOWN, "there are no samples yet")
     samples = [_drop_isolated_vantages(sample, contexts) for sample in samples]
     meanings = [_interpret_sample(context, sample, contexts, control, has_members=has_members) for sample in samples]
     agreeing = next((count for count, each in enumerate(reversed(meanings)) if each != meanings[-1]), len(meanings))
     seconds = samples[-1]["at"] - samples[-agreeing]["at"]
-    verdict, message = meanings[-1], _MESSAGES[meanings[-1]]
-    if verdict == API_DOWN and not has_members:
+    verdict = meanings[-1]
+    message = _MESSAGES[meanings[-1]]
+    if verdict == Health.API_DOWN and not has_members:
         message = "its API server does not respond, and it has no members that others could reach"
-    is_unreachable = verdict == DEAD or (verdict == API_DOWN and not has_members)
+    is_unreachable = verdict == Health.DEAD or (verdict == Health.API_DOWN and not has_members)
     if is_unreachable and _count_unreachable_vantages(context, samples[-agreeing:]) < _MIN_VANTAGES:
-        verdict, message = (
-            UNKNOWN,
-            "it does not respond, but too few vantages checked to tell a dead cluster from a broken network",
-        )
+        verdict = Health.UNKNOWN
+        message = "it does not respond, but too few vantages checked to tell a dead cluster from a broken network"
     is_stable = agreeing >= min_samples and seconds >= window
     # A context that was always ALIVE needs no minimum time, and neither do uncertain verdicts.
     if (
         not is_stable
-        and not (verdict == ALIVE and agreeing == len(meanings))
-        and verdict not in (UNKNOWN, OBSERVER_ISOLATED)
+        and not (verdict == Health.ALIVE and agreeing == len(meanings))
+        and verdict not in (Health.UNKNOWN, Health.OBSERVER_ISOLATED)
     ):
-        verdict, message = UNKNOWN, f"{message}, but only for {seconds:.0f} s and {agreeing} samples"
+        verdict = Health.UNKNOWN
+        message = f"{message}, but only for {seconds:.0f} s and {agreeing} samples"
     return Verdict(verdict, message, seconds, agreeing, tuple(_describe_views(context, samples[-1])))
 
 
@@ -128,15 +148,19 @@ def is_isolated(sample: Sample, contexts: Collection[str]) -> bool:
 
 def _interpret_sample(
     context: str, sample: Sample, contexts: Collection[str], control: str, *, has_members: bool
-) -> str:
+) -> Health:
     """Return the verdict on a context that a single sample suggests."""
     views = sample["views"]
     api = _combine_answers(_get_api_answers(context, views, control))
     data = _combine_answers(
         [view[context]["data"] for vantage, view in views.items() if context in view and vantage != context]
     )
-    meaning = _MEANINGS.get((api, data), UNKNOWN) if has_members else _MEANINGS_WITHOUT_MEMBERS.get(api, UNKNOWN)
-    return OBSERVER_ISOLATED if meaning != ALIVE and is_isolated(sample, contexts) else meaning
+    meaning = (
+        _MEANINGS.get((api, data), Health.UNKNOWN)
+        if has_members
+        else _MEANINGS_WITHOUT_MEMBERS.get(api, Health.UNKNOWN)
+    )
+    return Health.OBSERVER_ISOLATED if meaning != Health.ALIVE and is_isolated(sample, contexts) else meaning
 
 
 def _get_api_answers(context: str, views: Mapping[str, Mapping[str, Reachability]], control: str) -> list[bool | None]:
@@ -172,10 +196,14 @@ def _majority(contexts: Collection[str]) -> int:
     return len(contexts) // 2 + 1
 
 
-def _combine_answers(answers: Sequence[bool | None]) -> str:
+def _combine_answers(answers: Sequence[bool | None]) -> _Answer:
     """Return whether the vantages that checked all say yes, all say no or disagree, or that none has checked."""
     given = {answer for answer in answers if answer is not None}
-    return _NOT_CHECKED if not given else _MIXED if len(given) == 2 else _YES if True in given else _NO
+    if not given:
+        return _Answer.NOT_CHECKED
+    if len(given) == 2:
+        return _Answer.MIXED
+    return _Answer.YES if True in given else _Answer.NO
 
 
 def _count_unreachable_vantages(context: str, samples: Sequence[Sample]) -> int:

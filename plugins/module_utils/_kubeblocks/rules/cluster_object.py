@@ -32,7 +32,8 @@ def parse_database(cluster: Mapping[str, Any], component: str) -> Database:
 
     If the Cluster has no such component, the Database has no replicas and no definition.
     """
-    metadata, placement = cluster["metadata"], get_placement(cluster)
+    metadata = cluster["metadata"]
+    placement = get_placement(cluster)
     specs = [each for each in cluster["spec"].get("componentSpecs") or [] if each["name"] == component]
     replicas = sum(each.get("replicas", 0) for each in specs)
     offline = tuple(name for each in specs for name in each.get("offlineInstances") or [])

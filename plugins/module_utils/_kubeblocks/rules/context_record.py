@@ -184,7 +184,8 @@ def find_identity_doubt(
     ``observed`` is None if the kubeconfig does not have the context, and its ``uid`` is empty while the cluster is
     unreachable.
     """
-    before, now = (recorded or {}).get("uid", ""), (observed or {}).get("uid", "")
+    before = (recorded or {}).get("uid", "")
+    now = (observed or {}).get("uid", "")
     if control_uid and control_uid in (before, now):
         return (
             f"this is the control plane's own cluster (kube-system has UID {control_uid})",
@@ -228,7 +229,8 @@ def find_address_doubt(
     a CA that another context in ``others`` has too. If a CA signs for clusters that are unknown here, the verdict still
     protects the recorded cluster, because Pods query its recorded address.
     """
-    recorded, observed = identity.recorded, identity.observed
+    recorded = identity.recorded
+    observed = identity.observed
     if not recorded or not observed or observed["uid"]:
         return None
     has_other_ca = observed["ca_hash"] != recorded["ca_hash"]

@@ -14,7 +14,8 @@ POD_NAME_LABEL = "apps.kubeblocks.io/pod-name"
 PLACEMENT_ANNOTATION = "apps.kubeblocks.io/multi-cluster-placement"
 # Kind → apiVersion of the objects in the control plane that own those in the data planes.
 OWNER_KINDS = {"Component": "apps.kubeblocks.io/v1", "InstanceSet": "workloads.kubeblocks.io/v1"}
-UNIQUE_KEY, UNIQUE = "apps.kubeblocks.io/multi-cluster-service-placement", "unique"
+UNIQUE_KEY = "apps.kubeblocks.io/multi-cluster-service-placement"
+UNIQUE = "unique"
 
 
 def get_pod_of_claim(metadata: Mapping[str, Any], default: str = "data") -> str:

@@ -32,7 +32,8 @@ KINDS = {
 }
 CONTAINER = "keeper"
 RESOURCES = {"requests": {"cpu": "10m", "memory": "32Mi"}, "limits": {"cpu": "500m", "memory": "64Mi"}}
-_PROGRAM, _FOLDER = "keeper.py", "/opt/kubeblocks"
+_PROGRAM = "keeper.py"
+_FOLDER = "/opt/kubeblocks"
 # This annotation of the Pod is a hash of the program and the settings. So a new program gets a new Pod, and the removal
 # of a setting is noticed.
 _RENDERING = "kubeblocks.multicluster/rendering"
@@ -85,7 +86,8 @@ def make_keeper(database: Database, context: str, image: str, settings: PodSetti
 
     The ConfigMap holds the source code of keeper_pod.py, so ``image`` must have Python.
     """
-    name, members = get_keeper_name(database), database.members_in(context)
+    name = get_keeper_name(database)
+    members = database.members_in(context)
     program = inspect.getsource(keeper_pod)
     role = {"apiGroup": RBAC_GROUP, "kind": "Role", "name": name}
     subject = {"kind": "ServiceAccount", "namespace": database.namespace, "name": name}

@@ -7,13 +7,19 @@ The functions are pure.
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
+from enum import StrEnum
 from typing import Any
 
 from ..._findings import commands
 from ..._findings.finding import Finding, Severity
 
-# States of a mark: about to be written, followed by the operator, about to be removed.
-STATE_MARKING, STATE_MARKED, STATE_UNMARKING = "marking", "marked", "unmarking"
+
+class MarkState(StrEnum):
+    """Name how far the mark of a context has come."""
+
+    MARKING = "marking"  # the mark is about to be written
+    MARKED = "marked"  # the operator follows the mark
+    UNMARKING = "unmarking"  # the mark is about to be removed
 
 
 def check_marks(
@@ -35,7 +41,7 @@ def check_marks(
         informed = [deployment for deployment, marked in disabled.items() if context in marked]
         if context not in recorded:
             findings.append(_report_unrecorded_mark(name, context))
-        elif disabled and not informed and recorded[context].get("state") == STATE_MARKING:
+        elif disabled and not informed and recorded[context].get("state") == MarkState.MARKING:
             findings.append(_report_interrupted_mark(name, context))
         elif disabled and len(informed) < len(disabled):
             findings.append(

@@ -221,7 +221,8 @@ def is_evicted(pod: Mapping[str, Any], container: str) -> bool:
     """
     if not is_being_deleted(pod):
         return False
-    statuses, containers = pod["status"].get("containerStatuses", []), pod["spec"]["containers"]
+    statuses = pod["status"].get("containerStatuses", [])
+    containers = pod["spec"]["containers"]
     is_running = any(each["name"] == container and "running" in each.get("state", {}) for each in statuses)
     has_hook = any(each["name"] == container and "preStop" in each.get("lifecycle", {}) for each in containers)
     return is_running and has_hook

@@ -47,7 +47,8 @@ def plan_copies(
     for (context, key), body in by_key.items():
         if _is_of_operator(body, owners) and not (has_unique_services and _is_of_member(body)):
             contents.setdefault(key, {})[context] = _reduce(body)
-    copies, doubts = [], {}
+    copies = []
+    doubts = {}
     for key, by_context in contents.items():
         lacking = [context for context in objects if (context, key) not in by_key]
         if not lacking:

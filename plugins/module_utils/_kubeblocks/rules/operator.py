@@ -47,7 +47,8 @@ def token_key(context: str) -> str:
     return f"{TOKEN_KEY}{context}"
 
 
-CONTEXTS_FLAG, DISABLED_FLAG = "--multi-cluster-contexts=", "--multi-cluster-contexts-disabled="
+CONTEXTS_FLAG = "--multi-cluster-contexts="
+DISABLED_FLAG = "--multi-cluster-contexts-disabled="
 _DEPLOYMENT_COUNT = 2  # the manager and data protection, always both
 
 KubeObject = Mapping[str, Any]

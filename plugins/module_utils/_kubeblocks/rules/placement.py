@@ -100,7 +100,8 @@ def check_dropped_contexts(
     of each Cluster by ``namespace/name``.
     """
     findings = list[Finding]()
-    impact, cure = "site would remove it from the operator", "Add it to the group data_plane again"
+    impact = "site would remove it from the operator"
+    cure = "Add it to the group data_plane again"
     for context in [each for each in operator_contexts if each not in data_planes]:
         if users := [key for key, placement in placements.items() if context in placement]:
             message = f"it is no longer in the inventory, but has members of {shorten_list(users)}"

@@ -9,9 +9,16 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import asdict, dataclass, replace
+from enum import StrEnum
 from typing import Any, NotRequired, TypedDict
 
-SAFE, NO_SPARE, LOST = "SAFE", "NO_SPARE", "LOST"
+
+class Safety(StrEnum):
+    """Name how close a database is to the loss of its quorum."""
+
+    SAFE = "SAFE"  # it survives the loss of any one failure domain
+    NO_SPARE = "NO_SPARE"  # it has a quorum, which one more failure can end
+    LOST = "LOST"  # it has no quorum
 
 
 class QuorumMember(TypedDict):
@@ -49,7 +56,7 @@ class QuorumState:
     spare_now: int  # the healthy voters above the quorum, including those in the lost contexts
     spare: int  # the healthy voters above the quorum without the lost contexts; negative if there are too few
     spare_after_next: Mapping[str, int]  # failure domain → the spare if that domain is lost too
-    verdict: str  # SAFE, NO_SPARE or LOST
+    verdict: Safety
     counts: str  # how many members vote, in words
     message: str  # the counts, and which further failure would stop writes
 
@@ -81,7 +88,12 @@ def calculate_quorum(
     spare = len(remaining) - required
     spare_after_next = {domain: spare - count for domain, count in sorted(by_domain.items())}
     counts = f"{len(remaining)} of {len(voters)} members vote"
-    verdict = SAFE if spare > 0 else NO_SPARE if spare == 0 else LOST
+    if spare > 0:
+        verdict = Safety.SAFE
+    elif spare == 0:
+        verdict = Safety.NO_SPARE
+    else:
+        verdict = Safety.LOST
     return QuorumState(
         voters=len(voters),
         learners=len(members) - len(voters),

@@ -8,9 +8,18 @@ from __future__ import annotations
 
 from collections.abc import Collection, Sequence
 from dataclasses import dataclass
+from enum import StrEnum
 from typing import NamedTuple
 
-DONE, WAIT, REPLACE, MOVE_LEADER, REFUSE = "done", "wait", "replace", "move leader", "refuse"
+
+class Action(StrEnum):
+    """Name what a roll does next."""
+
+    DONE = "done"  # no member needs a new Pod
+    WAIT = "wait"
+    REPLACE = "replace"  # delete the Pod of a member, so that it gets a new one
+    MOVE_LEADER = "move leader"
+    REFUSE = "refuse"
 
 
 @dataclass(frozen=True)
@@ -39,7 +48,7 @@ class RollView:
 class Step(NamedTuple):
     """Describe the next step of a roll, and the member that it concerns."""
 
-    kind: str  # DONE, WAIT, REPLACE, MOVE_LEADER or REFUSE
+    kind: Action
     member: RollMember | None = None
     missing: Sequence[str] = ()  # why the roll waits or refuses
 
@@ -55,7 +64,7 @@ def choose_step(view: RollView, stuck: Collection[str]) -> Step:
     member, no cluster is marked, and another member leads or no other member exists.
     """
     if view.unreachable or view.obstacles:  # the operator would not create the Pod, or not the right one
-        return Step(WAIT, missing=[*view.unreachable, *view.obstacles])
+        return Step(Action.WAIT, missing=[*view.unreachable, *view.obstacles])
     outdated = sorted((each for each in view.members if each.reason and each.uid), key=lambda each: each.is_leader)
     broken = [each for each in view.members if not each.is_healthy]
     for member in outdated:
@@ -63,11 +72,11 @@ def choose_step(view: RollView, stuck: Collection[str]) -> Step:
         may_lead = len(view.members) > 1 and not any(each.is_leader for each in view.members if each != member)
         is_only_one = broken == [member] and not view.marked and not may_lead
         if member.pod in stuck and not member.is_healthy and (member.is_down or is_only_one):
-            return Step(REPLACE, member)
+            return Step(Action.REPLACE, member)
     if view.problems or broken:
-        return Step(WAIT, missing=view.problems or [f"{each.pod} does not work" for each in broken])
+        return Step(Action.WAIT, missing=view.problems or [f"{each.pod} does not work" for each in broken])
     if not outdated:
-        return Step(DONE)
+        return Step(Action.DONE)
     if view.marked:
-        return Step(REFUSE, outdated[0], [f"{', '.join(view.marked)} is marked as unavailable"])
-    return Step(MOVE_LEADER if outdated[0].is_leader else REPLACE, outdated[0])
+        return Step(Action.REFUSE, outdated[0], [f"{', '.join(view.marked)} is marked as unavailable"])
+    return Step(Action.MOVE_LEADER if outdated[0].is_leader else Action.REPLACE, outdated[0])

@@ -18,7 +18,8 @@ from .agreement import make_id
 _TYPES = {NODE_PORT: "NodePort", LOAD_BALANCER: "LoadBalancer", MESH: "ClusterIP"}
 # Labels of this collection's Services. They do not have KubeBlocks' labels, because KubeBlocks counts Services with
 # those.
-DATABASE_LABEL, MEMBER_LABEL = "kubeblocks.multicluster/clients-of", "kubeblocks.multicluster/member"
+DATABASE_LABEL = "kubeblocks.multicluster/clients-of"
+MEMBER_LABEL = "kubeblocks.multicluster/member"
 LINK_LABEL = "kubeblocks.multicluster/link-to"  # see links.py
 # Label of a stand-in Service: the marked context whose Service it replaces.
 STAND_IN_LABEL = "kubeblocks.multicluster/stands-in-for"

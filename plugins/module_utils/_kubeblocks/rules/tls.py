@@ -28,14 +28,14 @@ NEW_FILES, NEW_TRUST, ALL_NEW = "files", "trust", "all"  # after ALL_NEW, their 
 OWN_PREFIX = "kubeblocks.multicluster"  # begins the common names of our CAs and members
 MEMBER_NAME = f"{OWN_PREFIX}/member"  # the common name that only members have
 # The lifetime of a certificate, the days left when it is renewed, and the days left when a run fails that cannot renew.
-DAYS, RENEWAL_DAYS, WARNING_DAYS = 730, 365, 30
-REPLACE, LOAD, ISSUE, TRUST, DISTRUST = (
-    "replace its certificates",
-    "let its programs load the new files",
-    "renew its certificates",
-    "let it trust the new CA too",
-    "end its trust in the earlier CA",
-)
+DAYS = 730
+RENEWAL_DAYS = 365
+WARNING_DAYS = 30
+REPLACE = "replace its certificates"
+LOAD = "let its programs load the new files"
+ISSUE = "renew its certificates"
+TRUST = "let it trust the new CA too"
+DISTRUST = "end its trust in the earlier CA"
 
 
 @dataclass(frozen=True)

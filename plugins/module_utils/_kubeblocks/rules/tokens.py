@@ -97,7 +97,8 @@ def check_renewal_permission(name: str, operator: Mapping[str, Any] | None) -> l
     """
     if operator is None or not operator["denied_renewal"]:
         return []
-    account, permission = f"ServiceAccount {operator['account']}", operator["denied_renewal"]
+    account = f"ServiceAccount {operator['account']}"
+    permission = operator["denied_renewal"]
     return [
         Finding(
             "token.not_renewable",

@@ -62,11 +62,13 @@ def _get_shared_prefix(name: str, known: str) -> str:
 def _compare(name: str, known: str) -> float:
     """Return how similar the names of two variables are, from 0 to 1. A prefix that both have does not count."""
     shared = _get_shared_prefix(name, known)
-    first, second = name.removeprefix(shared), known.removeprefix(shared)
+    first = name.removeprefix(shared)
+    second = known.removeprefix(shared)
     if shared and sorted(first) == sorted(second):  # letters or words have changed places
         return 1
     similarity = SequenceMatcher(None, first, second).ratio()
-    words, all_words = name.split("_"), known.split("_")
+    words = name.split("_")
+    all_words = known.split("_")
     lacks_one_word = shared and any(words == all_words[:at] + all_words[at + 1 :] for at in range(len(all_words)))
     return max(similarity, _NEAR) if lacks_one_word else similarity
 
@@ -106,7 +108,8 @@ def find_unreadable(name: str, value: object, options: Mapping[str, Any], shown:
     ``options`` maps each variable to its argument spec. ``shown`` is what the messages call the variable, by default
     ``name``. A value of None is always accepted.
     """
-    shown, option = shown or name, options[name]
+    shown = shown or name
+    option = options[name]
     if value is None:
         return
     if form := _find_wrong_form(name, value, option):
@@ -162,7 +165,8 @@ def _find_wrong_quantities(shown: str, resources: Mapping[str, Any]) -> Iterator
 
 def _find_wrong_password(shown: str, user: Mapping[str, Any]) -> Iterator[str]:
     """Yield a message if a user's password is not a string, or is a part of words that occur in our messages."""
-    password, start = user.get("password"), f"The password of {user.get('name')} in {shown}"
+    password = user.get("password")
+    start = f"The password of {user.get('name')} in {shown}"
     if isinstance(password, (int, float, list, Mapping)):  # YAML reads an unquoted 01234567 as 342391
         yield f'{start} is not a text. Put it in quotes, like this: password: "0123"'
     elif isinstance(password, str) and len(password) >= MIN_SECRET and password in f"{_OWN_WORDS} {user.get('name')}":

@@ -24,7 +24,9 @@ OF_MEMBERS = (*GUARDED, "guard", API_USER, "etcd")
 ACCOUNTS = (*OUTSIDERS, *OF_MEMBERS)
 # STEP is a key in the Secret, which is empty unless passwords are being changed. While its value is OFFERED, the second
 # passwords are the new ones. While it is SWITCHED, they are the old ones.
-STEP, OFFERED, SWITCHED = "step", "offered", "switched"
+STEP = "step"
+OFFERED = "offered"
+SWITCHED = "switched"
 READ_ROLES = f"""
 SELECT jsonb_object_agg(rolname, coalesce(CASE
   WHEN rolcanlogin AND coalesce(rolvaliduntil > now(), true)

@@ -36,7 +36,8 @@ READ_ARCHIVING = f"""
 SELECT (current_setting('archive_mode') = 'always' AND current_setting('archive_command') =
   '{ARCHIVE_COMMAND}' AND coalesce(current_setting('archive_library', true), '') = '')::text
 """
-_KEY_LENGTH, _LEAST_MEMORY = 20, 2**29
+_KEY_LENGTH = 20
+_LEAST_MEMORY = 2**29
 _NAME = "[a-z0-9]([-a-z0-9.]*[a-z0-9])?"
 _PART = r"\w[-\w.]*"  # of a path in the store
 _LATE_SECONDS = 60  # for which a WAL file may wait to be archived
@@ -62,7 +63,8 @@ def check_backup_options(name: str, backup: BackupSettings, key: str, setup: Set
 
 def _find_store_problems(backup: BackupSettings, key: str) -> Iterator[Problem]:
     """Yield the problems of the encryption key, the name of the Secret, the bucket and the schedule."""
-    s3, impact = backup.bucket, "there would be no backups"
+    s3 = backup.bucket
+    impact = "there would be no backups"
     if len(key) < _KEY_LENGTH or not key.isprintable():
         message = f"postgresql_backup_key_file is not a file with one line of {_KEY_LENGTH} characters or more"
         cure = "Get the key of its backups. For the first ones, make it with openssl rand -hex 24, and keep a copy"
@@ -266,7 +268,8 @@ def describe_archives(archives: Mapping[str, Any]) -> list[tuple[str, str, str, 
     """
     rows = []
     for folder, archive in archives.items():
-        name, spans = get_archive_name(folder), archive.get("spans", [])
+        name = get_archive_name(folder)
+        spans = archive.get("spans", [])
         if not spans:
             rows.append((name, "", "", make_line(archive.get("error", "no base backup"))))
         for span in spans:

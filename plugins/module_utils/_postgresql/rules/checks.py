@@ -27,15 +27,18 @@ from .setup import Setup
 
 TESTED_PATRONI = ("4.1.0",)
 # Before Patroni 4.0.7, an etcd member that was cut off could demote a healthy primary. Patroni 4.2 has another design.
-_OLDEST_PATRONI, _UNKNOWN_PATRONI = (4, 0, 7), (4, 2)
+_OLDEST_PATRONI = (4, 0, 7)
+_UNKNOWN_PATRONI = (4, 2)
 # From these versions on, etcd wants a token for more calls. Patroni sends it from 4.1.1 on.
-_STRICT_ETCD, _PATRONI_FOR_STRICT_ETCD = {(3, 5): 28, (3, 6): 9}, (4, 1, 1)
+_STRICT_ETCD = {(3, 5): 28, (3, 6): 9}
+_PATRONI_FOR_STRICT_ETCD = (4, 1, 1)
 _NAME = re.compile(r"[a-z]([-a-z0-9]{0,28}[a-z0-9])?")
 _RESOURCE = re.compile(r"cpu|memory|ephemeral-storage|hugepages-.+|.+/.+")
 _MOST_DRAIN_SECONDS = 3600
 # With more seconds, Patroni's leader key would expire first. With fewer, a few lost packets would cause a failover.
 _FAILOVER_SECONDS = range(2, 16)
-_LEAST_MEMORY, _LEAST_PROXY_MEMORY = 2**28, 2**26
+_LEAST_MEMORY = 2**28
+_LEAST_PROXY_MEMORY = 2**26
 _MOVE = (
     "Set it back. Or create a second PostgreSQL, and copy the data with pg_dump. If it has never worked since it was "
     "created, uninstall this database, and run site again"
@@ -59,7 +62,8 @@ def check_options(name: str, setup: Setup) -> list[Finding]:
 
     ``check_quantities`` must have accepted the setup.
     """
-    problems, volume = [*find_refused(setup.parameters)], parse_size(setup.storage)
+    problems = [*find_refused(setup.parameters)]
+    volume = parse_size(setup.storage)
     if not _NAME.fullmatch(name):
         cure = "Use at most 30 small letters, digits and dashes, with a letter first"
         problems.append((f"postgresql_name is {name!r}", "it becomes a part of the names of Services", cure))
@@ -74,7 +78,8 @@ def check_options(name: str, setup: Setup) -> list[Finding]:
         impact = "a failover would come too early, or no later than without it"
         problems.append((f"postgresql_failover_seconds is {setup.failover_seconds}", impact, cure))
     if not 0 <= setup.drain_seconds <= _MOST_DRAIN_SECONDS:
-        impact, cure = "a drain could not wait for that long", f"Choose 0 to {_MOST_DRAIN_SECONDS} seconds, such as 600"
+        impact = "a drain could not wait for that long"
+        cure = f"Choose 0 to {_MOST_DRAIN_SECONDS} seconds, such as 600"
         problems.append((f"postgresql_drain_seconds is {setup.drain_seconds}", impact, cure))
     return [Finding("postgresql.option", name, *texts) for texts in problems]
 
@@ -85,7 +90,8 @@ def _find_resource_problems(resources: Mapping[str, Any], variable: str, least_m
     Kubernetes would only refuse them when the old Pod is gone. ``variable`` is the name for the messages, and
     ``least_memory`` is the lowest limit in bytes.
     """
-    impact, cure = "a new Pod would not start", f"Correct {variable}"
+    impact = "a new Pod would not start"
+    cure = f"Correct {variable}"
     if resources.keys() - {"requests", "limits"} or not all(isinstance(each, dict) for each in resources.values()):
         return [(f"{variable} has something else than requests and limits", impact, cure)]
     requests, limits = (
@@ -139,7 +145,8 @@ def check_home(key: str, home: str, placement: Sequence[str]) -> list[Finding]:
 
     An empty ``home`` means that there is none, which is accepted.
     """
-    message, impact = f"postgresql_primary is {home}", "it has no member there"
+    message = f"postgresql_primary is {home}"
+    impact = "it has no member there"
     cure = f"Use one of {', '.join(placement)}"
     return [Finding("postgresql.option", key, message, impact, cure)] if home and home not in placement else []
 
@@ -285,7 +292,8 @@ def check_etcd_version(setup: Setup, version: str) -> list[Finding]:
 
     There is no finding if either version is unknown.
     """
-    etcd, patroni = _parse_version(version), _parse_version(setup.patroni)
+    etcd = _parse_version(version)
+    patroni = _parse_version(setup.patroni)
     if len(etcd) < 3 or not patroni:
         return []
     first_strict = _STRICT_ETCD.get((etcd[0], etcd[1]))
@@ -332,23 +340,20 @@ def check_trial(image: str, trial: Trial, output_of_patches: str) -> list[Findin
     Otherwise, errors in the parameters are refused, and a version of Patroni that we have not tested is a risk.
     ``output_of_patches`` is what _guard/patroni/patches.py has printed in the image.
     """
-    lacking, version = list(trial.lacks), _parse_version(trial.patroni)
+    lacking = list(trial.lacks)
+    version = _parse_version(trial.patroni)
     if not lacking and not _OLDEST_PATRONI <= version < _UNKNOWN_PATRONI:
         lacking.append(f"a Patroni from 4.0.7 to 4.1, and has {trial.patroni}")
     elif not lacking and FITS not in output_of_patches:
         lacking.append("a Patroni that the patches of this collection fit")
     if lacking:
-        impact, cure = (
-            "the members would not start, or not fail over safely",
-            "Set postgresql_image or postgresql_version, or correct the name of an extension or a locale",
-        )
+        impact = "the members would not start, or not fail over safely"
+        cure = "Set postgresql_image or postgresql_version, or correct the name of an extension or a locale"
         return [Finding("postgresql.image", image, f"it lacks {', '.join(lacking)}", impact, cure)]
     findings = list[Finding]()
     if trial.errors:
-        message, impact = (
-            f"a trial says: {'; '.join(trial.errors)}",
-            "the members would ignore this, or not start again",
-        )
+        message = f"a trial says: {'; '.join(trial.errors)}"
+        impact = "the members would ignore this, or not start again"
         findings.append(Finding("postgresql.option", "postgresql_parameters", message, impact, "Correct it"))
     if trial.patroni not in TESTED_PATRONI:
         message = f"it has Patroni {trial.patroni}, and we have only tested {', '.join(TESTED_PATRONI)}"

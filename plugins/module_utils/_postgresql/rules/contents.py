@@ -122,7 +122,8 @@ def plan_owner(database: Declared, users: Sequence[Entry]) -> Iterator[Step]:
     The step has a risk if another team may have left code in the database. The former owner may still connect if its
     entry in ``users`` lists the database.
     """
-    owner, earlier = database.entry["owner"], database.row.get("owner", "postgres")
+    owner = database.entry["owner"]
+    earlier = database.row.get("owner", "postgres")
     if owner in ("", earlier):
         return
     teams = database.catalog.list_teams(database.name, besides=owner)

@@ -41,7 +41,8 @@ def list_exporters(cluster: Mapping[str, Any], context: str, image: str) -> list
 
 def _make_deployment(database: Database, setup: Setup, member: str, image: str) -> dict[str, Any]:
     """Return the Deployment of the exporter that reads the metrics of one member."""
-    labels, authority = {EXPORTER_LABEL: database.name}, {"name": get_ca_name(database.name)}
+    labels = {EXPORTER_LABEL: database.name}
+    authority = {"name": get_ca_name(database.name)}
     container = _make_container(database, member, image) | {"resources": format_resources(setup.proxy_resources)}
     pod = {
         "securityContext": {**POD_SECURITY, "fsGroup": POD_SECURITY["runAsGroup"]},

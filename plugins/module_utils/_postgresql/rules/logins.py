@@ -99,7 +99,8 @@ def make_secrets(database: Database, user: str, login: Login, authorities: str) 
     ``authorities`` are the CA certificates that clients must trust. The Secrets are the same in each data plane,
     because each data plane has the Service that they name.
     """
-    host, name = f"{database.name}.{database.namespace}.svc", get_secret_name(database, user)
+    host = f"{database.name}.{database.namespace}.svc"
+    name = get_secret_name(database, user)
     parts = [quote(each, safe="") for each in (user, login.password, login.database)]
     texts = {"username": user, "password": login.password, "host": host, "port": str(PORT), "dbname": login.database}
     texts["uri"] = f"postgresql://{parts[0]}:{parts[1]}@{host}:{PORT}/{parts[2]}?sslmode=verify-full"

@@ -159,7 +159,8 @@ def find_refused(requested: Mapping[str, Any]) -> Iterator[Problem]:
     """
     names = [str(name).lower() for name in requested]
     for name, value in zip(names, requested.values(), strict=True):
-        start, text = f"postgresql_parameters has {name!r}", _format_value(value)
+        start = f"postgresql_parameters has {name!r}"
+        text = _format_value(value)
         parts = value if isinstance(value, list) else [value]
         if not _NAME.fullmatch(name) or names.count(name) > 1:
             yield start, "this is not the name of a parameter, or it is there twice", "Correct it"

@@ -44,7 +44,9 @@ def check_pools(key: str, requested: int, users: int, parameters: Mapping[str, s
     ``requested`` is the pool size, or 0 for the default. ``users`` is the number of users, and ``parameters`` are all
     that the members get.
     """
-    size, free, users = choose_pool_size(requested, users, parameters), _count_free(parameters), max(users, 1)
+    size = choose_pool_size(requested, users, parameters)
+    free = _count_free(parameters)
+    users = max(users, 1)
     total = POOLERS * users * size
     if free is None or total <= free:
         return []

@@ -59,7 +59,8 @@ def make_proxy(database: Database, setup: Setup, context: str, trusted: str) -> 
     the members.
     """
     files = {"haproxy.cfg": configure_haproxy(database, context), "start": START_HAPROXY, "stop": STOP_HAPROXY}
-    files[HAPROXY_CA.name], volumes = trusted, []
+    files[HAPROXY_CA.name] = trusted
+    volumes = []
     haproxy = _make_container("haproxy", setup.proxy_image, [str(PROGRAMS / "start")], PORT)
     haproxy["ports"] = [{"name": "metrics", "containerPort": METRICS_PORT}]
     containers = [haproxy | {"lifecycle": {"preStop": {"exec": {"command": [str(PROGRAMS / "stop")]}}}}]

@@ -27,7 +27,8 @@ from ..._guard.places import (
 from ..._kubeblocks.rules.database import Database
 from .pools import FOR_LOGINS
 
-READ_PORT, METRICS_PORT = 5433, 8404
+READ_PORT = 5433
+METRICS_PORT = 8404
 HAPROXY_CA = PROGRAMS / "ca.pem"  # HAProxy only reads this file when it starts, so another CA means new Pods
 # A guard holds a check until it has news, so the next one may follow at once.
 _CHECK = f"check port {GUARD_PORT} check-ssl verify required ca-file {HAPROXY_CA}"

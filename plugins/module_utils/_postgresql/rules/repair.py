@@ -13,7 +13,9 @@ from ..._guard.election.election import EMPTY, STANDBY, STARTING, STOPPED, WARM
 from ..._kube.ownership import is_being_deleted
 from .changes import Members, ObservedMember
 
-NEW_POD, NEW_COPY, NEW_VOLUME = "a new Pod", "a new copy of the data", "a new volume"
+NEW_POD = "a new Pod"
+NEW_COPY = "a new copy of the data"
+NEW_VOLUME = "a new volume"
 DROP_LOST_SLOTS = (
     "SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots "
     "WHERE wal_status = 'lost' AND slot_type = 'physical' AND NOT active"
@@ -102,7 +104,8 @@ def _has_stopped_replaying(states: Sequence[ObservedMember], members: Members) -
     That happens when its startup process hangs. Such a replica still confirms commits, so the third member must confirm
     them too.
     """
-    primary, reports = members.primary, [each.report for each in states]
+    primary = members.primary
+    reports = [each.report for each in states]
     is_spare = bool(primary and primary.report and len(primary.report.confirming) == 2)
     positions = {each.lsn if each and each.is_streaming else 0 for each in reports}
     return is_spare and len(states) > 1 and len(positions) == 1 and 0 not in positions
@@ -149,7 +152,8 @@ def _find_data_problem(states: Sequence[ObservedMember], members: Members) -> st
 
     The result is empty if the member makes progress, or does not hear a primary.
     """
-    report, primary = states[-1].report, members.primary
+    report = states[-1].report
+    primary = members.primary
     if not (report and report.guard and primary and primary.pod in report.guard.heard):
         return ""
     roles = {each.role for each in states}

@@ -220,7 +220,8 @@ def find_refused_renewals(users: Sequence[Entry], names: Sequence[str]) -> Itera
 
 def _find_user_problems(user: Entry, databases: Sequence[Entry]) -> Iterator[str]:
     """Yield a phrase for each mistake in the entry of one user."""
-    name, password = user["name"], user["password"]
+    name = user["name"]
+    password = user["password"]
     if password is not None and (not password or "\0" in password):
         yield "its password is empty, or has a zero byte"
     if password and _HASH.fullmatch(password):
@@ -291,7 +292,8 @@ def make_spelling_query(option: str, value: str) -> list[str]:
 
 def find_owner_problem(database: Entry, users: Sequence[Entry], catalog: Catalog) -> Problem | None:
     """Return why this database cannot get the owner of its entry, or None if it can."""
-    start, owner = f"postgresql_databases has {show(database['name'])}", database["owner"]
+    start = f"postgresql_databases has {show(database['name'])}"
+    owner = database["owner"]
     existing = catalog.databases.get(database["name"])
     if owner and owner not in {*catalog.roles, *select(users)}:
         return start, f"its owner {show(owner)} does not exist", "Add that to postgresql_users"
@@ -341,7 +343,8 @@ def plan_user(user: Entry, verifier: str, catalog: Catalog) -> Iterator[Step]:
 
     ``verifier`` is that of the new password, or empty if the password stays.
     """
-    name, existing = user["name"], catalog.roles.get(user["name"], {})
+    name = user["name"]
+    existing = catalog.roles.get(user["name"], {})
     changes = [flag for flag in _parse_flags(user) if existing.get(_FLAGS[flag.removeprefix("NO")]) != (flag in _FLAGS)]
     if user["conn_limit"] not in (None, existing.get("rolconnlimit")):
         changes.append(f"CONNECTION LIMIT {user['conn_limit']}")
@@ -362,7 +365,8 @@ def plan_database(database: Entry, catalog: Catalog) -> Iterator[Step]:
 
     PUBLIC loses its rights on the database when that is opened. A step that is not needed is left out.
     """
-    name, alter = database["name"], f"ALTER DATABASE {quote_name(database['name'])}"
+    name = database["name"]
+    alter = f"ALTER DATABASE {quote_name(database['name'])}"
     if not catalog.is_open(name):
         closing = f"REVOKE ALL ON DATABASE {quote_name(name)} FROM PUBLIC"
         statements = make_database_change(name, closing, f"{alter} ALLOW_CONNECTIONS true")
@@ -402,7 +406,8 @@ def plan_rights(name: str, users: Sequence[Entry], databases: Sequence[Entry], c
     database and it is not ``postgres``. The users that were made with SQL keep what they had. The sessions of users who
     lose the right are ended.
     """
-    declared, existing = {each["name"] for each in users} | {*ROLES}, catalog.databases[name]
+    declared = {each["name"] for each in users} | {*ROLES}
+    existing = catalog.databases[name]
     others = {user for user, each in catalog.roles.items() if each["rolcanlogin"] and not each["rolsuper"]} - declared
     connecting = {user for user, _grantor in existing["grants"]}
     lasting = {user for user, grantor in existing["grants"] if grantor == existing["owner"]}

@@ -33,7 +33,8 @@ def list_copies(cluster: Mapping[str, Any]) -> list[Copy]:
     The first Secret has the certificate of the PostgreSQL, and the second has the client certificate for its
     coordinator.
     """
-    database, setup = parse_database(cluster, POSTGRESQL), get_setup(cluster)
+    database = parse_database(cluster, POSTGRESQL)
+    setup = get_setup(cluster)
     members = (POSTGRESQL, database.labels)
     poolers = ("pgbouncer", {LABEL: database.name}, f"{database.name}-proxy-")
     readers = [

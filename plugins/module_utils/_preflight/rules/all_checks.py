@@ -158,10 +158,8 @@ def _check_line(facts: Mapping[str, ContextFacts], spec: PreflightSpec) -> list[
         release_series.METRICS: any(each.metrics for each in spec.databases),
         release_series.TAKEOVER: spec.take_over,
     }
-    features, installed = (
-        [*filter(requested.get, requested)],
-        {name: each.get("line", "") for name, each in facts.items()},
-    )
+    features = [*filter(requested.get, requested)]
+    installed = {name: each.get("line", "") for name, each in facts.items()}
     return versions.check_line(release_series.find_series(spec.kubeblocks_version), features, installed)
 
 
@@ -173,10 +171,8 @@ def _check_crds(
     A data plane that is the control plane's own cluster is not checked.
     """
     control = _get_control_plane(contexts, facts)
-    own_data_plane, may_be_control_plane = (
-        find_control_plane_data_plane(contexts, facts),
-        list_possible_control_planes(contexts.values()),
-    )
+    own_data_plane = find_control_plane_data_plane(contexts, facts)
+    may_be_control_plane = list_possible_control_planes(contexts.values())
     skipped = {own_data_plane} if control.get("uid") else set(may_be_control_plane)
     findings = []
     for name, context_facts in facts.items():
@@ -220,7 +216,8 @@ def _check_context(
         findings += check_ipv6(name, facts.get("primary_addresses", []), context.pools or [])
     findings += check_pods(name, facts, [entry["server"] for entry in endpoints.values()])
     findings += check_pull_secrets(name, facts.get("missing_secrets", []))
-    release, version = (spec.operator_namespace, spec.operator_release), spec.kubeblocks_version
+    release = (spec.operator_namespace, spec.operator_release)
+    version = spec.kubeblocks_version
     findings += check_installed_operators(name, facts.get("installed_operators", []), release, version)
     return findings + check_releases(name, facts.get("releases", []))
 
@@ -230,7 +227,8 @@ def _check_sums(
 ) -> list[Finding]:
     """Work out how many members each data plane gets, and check that all Pods fit into each data plane."""
     data = {each.context: name for name, each in contexts.items() if each.plane == "data"}
-    control, placed = _get_control_plane(contexts, facts), dict[str, Database]()
+    control = _get_control_plane(contexts, facts)
+    placed = dict[str, Database]()
     for each in databases:
         default = placed[each.etcd].placement if each.etcd in placed else list(data)
         database = Database(
@@ -326,7 +324,8 @@ def _check_load_balancers(
     contexts: Mapping[str, ContextSpec], facts: Mapping[str, ContextFacts], spec: PreflightSpec
 ) -> list[Finding]:
     """Check the annotations and address pools of load balancers, and look for conflicts with other controllers."""
-    etcds, findings = [each for each in spec.databases if not each.etcd], list[Finding]()
+    etcds = [each for each in spec.databases if not each.etcd]
+    findings = list[Finding]()
     for each in etcds:
         findings += [found for found in _check_exposures(contexts, facts, each, spec.accept) if found not in findings]
     peer_exposure = exposure.LOAD_BALANCER if has_balanced_members(etcds) else ""
@@ -452,9 +451,11 @@ def _check_placements(
     complete.
     """
     placements = {f"{each.namespace}/{each.name}": _get_placement(each, control, list(domains)) for each in databases}
-    findings, impossible = list[Finding](), set[str]()
+    findings = list[Finding]()
+    impossible = set[str]()
     for (key, placement), database in zip(placements.items(), databases, strict=True):
-        engine, existing = engines[database.engine], _get_existing(database, control)
+        engine = engines[database.engine]
+        existing = _get_existing(database, control)
         marked = [] if existing else control.get("marked", [])
         if database.etcd:
             findings += check_coordinator(database, placements, control)

@@ -370,7 +370,8 @@ def check_pod_role(name: str, rules: Sequence[Any] | None, desired: Sequence[Any
 
 def check_pull_secrets(name: str, missing: Sequence[str]) -> list[Finding]:
     """Return a finding if pull Secrets are missing, which ``missing`` names as ``namespace/name``."""
-    message, impact = f"the pull Secret {', '.join(missing)} does not exist", "Pods could not get their images"
+    message = f"the pull Secret {', '.join(missing)} does not exist"
+    impact = "Pods could not get their images"
     cure = "Create it, with its namespace. Or correct kubeblocks_pull_secrets and control_plane_values"
     return [Finding("image.pull_secret_missing", name, message, impact, cure)] if missing else []
 
@@ -390,15 +391,11 @@ def check_provisioner(
     """Return a finding if a StorageClass has no provisioner, or needs a CSI driver that is not in ``drivers``."""
     provisioner = _REPLACED_PROVISIONERS.get(provisioner, provisioner)
     if provisioner == "kubernetes.io/no-provisioner":
-        message, impact = (
-            f"StorageClass {storage_class} does not create volumes",
-            "you must create a volume for each member",
-        )
+        message = f"StorageClass {storage_class} does not create volumes"
+        impact = "you must create a volume for each member"
     elif ".csi." in f".{provisioner}." and provisioner not in drivers:
-        message, impact = (
-            f"StorageClass {storage_class} needs CSI driver {provisioner}, which is not installed",
-            "a member's volume would stay Pending",
-        )
+        message = f"StorageClass {storage_class} needs CSI driver {provisioner}, which is not installed"
+        impact = "a member's volume would stay Pending"
     else:
         return []
     return [

@@ -14,7 +14,8 @@ from ..._report import DAY, describe_end
 # The Date header has a resolution of one second and requests take time, so smaller differences are ignored.
 _MIN_SKEW = 5.0
 _MAX_SKEW = 60.0
-_CA_DAYS, _CREDENTIAL_DAYS = 30, 3
+_CA_DAYS = 30
+_CREDENTIAL_DAYS = 3
 
 
 def check_clocks(offsets: Mapping[str, float]) -> list[Finding]:

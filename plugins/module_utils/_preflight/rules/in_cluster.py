@@ -17,7 +17,8 @@ from .cluster import check_permissions
 
 # Milliseconds, as set by the etcd addon. etcd's tuning guide recommends a heartbeat of about one round trip, and an
 # election timeout of at least ten.
-HEARTBEAT, ELECTION = 100, 1000
+HEARTBEAT = 100
+ELECTION = 1000
 _TRIPS_IN_ELECTION = 10
 
 

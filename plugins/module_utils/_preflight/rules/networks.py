@@ -41,10 +41,11 @@ def check_addresses(clusters: Mapping[str, Mapping[str, Any]], *, has_routes: bo
     nodes = {name: set(entry.get("node_addresses", ())) for name, entry in clusters.items()}
     findings = []
     for one, other in combinations(clusters, 2):
-        for first, second in _find_overlaps(pods[one], pods[other]) if has_routes else ():
-            findings.append(
-                _report_pod_overlap(other, f"the pod networks of {one} ({first}) and {other} ({second}) overlap")
-            )
+        if has_routes:
+            for first, second in _find_overlaps(pods[one], pods[other]):
+                findings.append(
+                    _report_pod_overlap(other, f"the pod networks of {one} ({first}) and {other} ({second}) overlap")
+                )
         for address in sorted(nodes[one] & nodes[other]):
             findings.append(
                 _report_shared_node(other, f"{one} and {other} both have a node with the address {address}")
@@ -115,14 +116,12 @@ def _report_shared_node(name: str, message: str) -> Finding:
     return Finding("address.node_shared", name, message, "replies would reach the wrong cluster", _REMEDIATION)
 
 
-SYNTAX, OVERLAP, NETWORK, OTHER_CONTROLLER, OTHER_METALLB, NO_STRICT_ARP = (
-    "load_balancer.range_syntax",
-    "load_balancer.pool_overlap",
-    "load_balancer.pool_network",
-    "load_balancer.other_controller",
-    "load_balancer.other_metallb",
-    "load_balancer.strict_arp",
-)
+SYNTAX = "load_balancer.range_syntax"
+OVERLAP = "load_balancer.pool_overlap"
+NETWORK = "load_balancer.pool_network"
+OTHER_CONTROLLER = "load_balancer.other_controller"
+OTHER_METALLB = "load_balancer.other_metallb"
+NO_STRICT_ARP = "load_balancer.strict_arp"
 
 
 def check_load_balancer_class(

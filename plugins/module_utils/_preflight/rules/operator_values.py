@@ -59,10 +59,8 @@ def _check_value_types(values: Mapping[str, Any]) -> list[tuple[str, str]]:
 
 def _check_contexts(multi_cluster: Mapping[str, Any], data_planes: Sequence[str]) -> list[tuple[str, str]]:
     """Return a message and an impact for each error in the contexts that the values under ``multiCluster`` name."""
-    contexts, disabled = (
-        _split_names(multi_cluster.get("contexts")),
-        _split_names(multi_cluster.get("contextsDisabled")),
-    )
+    contexts = _split_names(multi_cluster.get("contexts"))
+    disabled = _split_names(multi_cluster.get("contextsDisabled"))
     problems = [
         *_check_names("contexts", contexts, data_planes),
         *_check_names("contextsDisabled", disabled, data_planes),

@@ -13,9 +13,14 @@ from typing import Any
 from ..._findings.finding import Finding, Severity
 from ..._kube.network_policies import has_port, select_isolating
 
-OPERATOR, PROXIES, KEEPERS, TEMPORARY = "the operator", "proxies", "keepers", "temporary Pods"
+OPERATOR = "the operator"
+PROXIES = "proxies"
+KEEPERS = "keepers"
+TEMPORARY = "temporary Pods"
 # Ports that must be open: etcd's clients and peers, DNS and API servers.
-_CLIENT, _PEER, _DNS = 2379, 2380, 53
+_CLIENT = 2379
+_PEER = 2380
+_DNS = 53
 _PORT_NAMES = {"client": _CLIENT, "peer": _PEER}
 # A dry run that fails with these words says nothing about the Pod itself. They stand for the user's permissions, a
 # ServiceAccount or quota that was just created, a namespace that is being deleted, and what another check reports.
@@ -60,7 +65,8 @@ def check_pod_refusal(name: str, pods: Mapping[str, Any], *, running: bool) -> l
     and the operator, ``kind``. If such Pods are already ``running``, an exceeded quota is ignored, because they may use
     it up themselves.
     """
-    refusal, namespace = pods["refusal"], pods["namespace"]
+    refusal = pods["refusal"]
+    namespace = pods["namespace"]
     if not refusal or (running and "exceeded quota" in refusal):
         return []
     kind = pods.get("kind", "Pods")
@@ -100,12 +106,16 @@ def check_network_policies(name: str, pods: Mapping[str, Any], api_ports: Sequen
     has ``ports`` by name, ``others`` and ``proxy_ports`` by direction. ``api_ports`` are the ports of the API servers
     that the Pods use.
     """
-    owner, labels, own, findings = pods["owner"], pods["labels"], pods.get("ports", {}), []
+    owner = pods["owner"]
+    labels = pods["labels"]
+    own = pods.get("ports", {})
+    findings = []
     for direction, ports in list_needed_ports(owner, api_ports, own.values()).items():
         impact = "the members and the operator may not reach each other"
         findings += _check_traffic(name, pods, _Traffic(owner, labels, direction, ports, impact, _PORT_NAMES | own))
     for proxies in (each for each in pods.get("others", []) if each["kind"] == PROXIES):
-        impact, needed = "applications would not reach the database", pods["proxy_ports"]
+        impact = "applications would not reach the database"
+        needed = pods["proxy_ports"]
         incoming = _Traffic(f"the proxies of {owner}", proxies["labels"], "ingress", needed["ingress"], impact, {})
         outgoing = replace(incoming, direction="egress", ports=[_DNS, *needed["egress"]], port_names=own)
         findings += _check_traffic(name, pods, replace(incoming, is_local=True)) + _check_traffic(name, pods, outgoing)

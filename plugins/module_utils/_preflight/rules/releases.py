@@ -37,7 +37,8 @@ def _check_pending_release(name: str, release: Mapping[str, Any]) -> Finding:
             severity=Severity.INFO,
         )
     if release["in_progress"]:
-        run, minutes = release["in_progress"]["run"], release["in_progress"]["minutes"]
+        run = release["in_progress"]["run"]
+        minutes = release["in_progress"]["minutes"]
         return Finding(
             make_risk(run),
             name,

@@ -85,7 +85,8 @@ def check_room(name: str, nodes: Sequence[Mapping[str, Any]], demands: Sequence[
     """
     if not (nodes and demands):
         return []
-    spec, kinds = demands[0].spec, shorten_list([each.kind for each in demands])
+    spec = demands[0].spec
+    kinds = shorten_list([each.kind for each in demands])
     selector = spec.get("nodeSelector") or {}
     selected = [node for node in nodes if selector.items() <= node["labels"].items()]
     usable = [node for node in selected if not _list_taints(node, spec)]
@@ -104,10 +105,12 @@ def check_room(name: str, nodes: Sequence[Mapping[str, Any]], demands: Sequence[
 
 def _find_shortage(resource: str, nodes: Sequence[Mapping[str, Any]], demands: Sequence[Demand]) -> list[str]:
     """Return messages for Pods that request more of a resource than any node has, or than all nodes have together."""
-    sizes, key = [_count(node["allocatable"].get(resource)) for node in nodes], f"requests.{resource}"
+    sizes = [_count(node["allocatable"].get(resource)) for node in nodes]
+    key = f"requests.{resource}"
     if not all(sizes):  # a node has not reported it yet
         return []
-    largest, total = _format(resource, max(sizes)), _add_up(demands)[key]
+    largest = _format(resource, max(sizes))
+    total = _add_up(demands)[key]
     lines = [
         f"{each.kind} request {_format(resource, each.each[key])} of {resource}, but the largest node has {largest}"
         for each in demands
@@ -147,7 +150,8 @@ def check_quotas(
 
 def check_priority_class(name: str, missing: str) -> list[Finding]:
     """Return a finding if ``missing`` names a PriorityClass that does not exist, and none if it is empty."""
-    message, cure = f"PriorityClass {missing} does not exist", "Create it, or correct kubeblocks_priority_class"
+    message = f"PriorityClass {missing} does not exist"
+    cure = "Create it, or correct kubeblocks_priority_class"
     return [Finding("pods.priority_class", name, message, "no Pod could be created", cure)] if missing else []
 
 
@@ -178,10 +182,8 @@ def check_pods(name: str, facts: ContextFacts, operator_servers: Sequence[str]) 
     findings = check_priority_class(name, facts.get("missing_priority_class", ""))
     findings += check_openshift(name, facts.get("assigned_namespaces", []))
     for pods in facts.get("pods", []):
-        servers, is_running = (
-            operator_servers if pods["owner"] == OPERATOR else [facts["server"]],
-            _is_running(facts, pods),
-        )
+        servers = operator_servers if pods["owner"] == OPERATOR else [facts["server"]]
+        is_running = _is_running(facts, pods)
         kinds = [pods, *({**pods, **each} for each in pods.get("others", []))]
         # One cause usually refuses all of them.
         refused = [finding for each in kinds for finding in check_pod_refusal(name, each, running=is_running)][:1]
@@ -210,7 +212,8 @@ def check_sum(name: str, facts: ContextFacts, members: Mapping[str, int]) -> lis
 
 def _list_demands(pods: Mapping[str, Any], members: int) -> list[Demand]:
     """Return a Demand for each kind of Pod that one database has in a data plane with this many members."""
-    owner, namespace = pods["owner"], pods["namespace"]
+    owner = pods["owner"]
+    namespace = pods["namespace"]
     demands = [Demand(f"the members of {owner}", namespace, members, pods["spec"])] if members else []
     for each in pods["others"]:
         if each["kind"] in (KEEPERS, TEMPORARY) and not members:

@@ -44,12 +44,11 @@ def check_kubeblocks_version(version: str, *, experimental: bool) -> list[Findin
     if is_supported(version):
         return []
     if line == (1, 0):
-        impact, remediation = (
-            "the names of charts and CRDs contain the complete version without a v",
-            "Write kubeblocks_version like 1.0.2",
-        )
+        impact = "the names of charts and CRDs contain the complete version without a v"
+        remediation = "Write kubeblocks_version like 1.0.2"
     elif line < (0, 9):
-        impact, remediation = "it has no multi-cluster support", "Set kubeblocks_version to a release of the 1.0 line"
+        impact = "it has no multi-cluster support"
+        remediation = "Set kubeblocks_version to a release of the 1.0 line"
     elif line < (1, 0):
         impact = "of this line only 0.9.0 was tested, and later addons for etcd do not work across clusters"
         remediation = "Set kubeblocks_version to 0.9.0, or to a release of the 1.0 line"

@@ -20,7 +20,7 @@ from ..._kubeblocks.rules.cluster_object import ABSENT
 from ..._kubeblocks.rules.database import Database
 from ..._kubeblocks.rules.engine import EngineRules
 from ..._kubeblocks.rules.members import EVICTED, Expiry, MemberSample, find_missing_members, list_voters
-from ..._kubeblocks.rules.quorum import LOST, QuorumState, add_coordinator, calculate_quorum, quorum
+from ..._kubeblocks.rules.quorum import QuorumState, Safety, add_coordinator, calculate_quorum, quorum
 from ..._kubeblocks.rules.tls import WARNING_DAYS
 from ..._report import DAY, shorten
 
@@ -357,7 +357,7 @@ def describe_quorum(
     state = status.predict(domains)
     if coordinator:
         state = add_coordinator(state, coordinator.name, coordinator.predict(domains))
-    if (state.verdict == LOST) == status.can_write:  # members may work although nobody can ask them
+    if (state.verdict == Safety.LOST) == status.can_write:  # members may work although nobody can ask them
         ending = "writes work, but no further cluster may fail" if status.can_write else "no writes are possible"
         return f"{state.counts}: {ending}", False
     return state.message, min([state.spare, *state.spare_after_next.values()]) >= 0

@@ -15,7 +15,8 @@ from ..._kube.ownership import FIELD_MANAGER, is_own_object
 from ..._kubeblocks.rules.services import DATABASE_LABEL
 
 Body = Mapping[str, Any]  # with kind and metadata
-_INSTANCE, _WORKLOAD = "app.kubernetes.io/instance", "workloads.kubeblocks.io/instance"
+_INSTANCE = "app.kubernetes.io/instance"
+_WORKLOAD = "workloads.kubeblocks.io/instance"
 _RELEASE = "meta.helm.sh/release-name"
 # Kubernetes creates these objects in every namespace.
 _AUTOMATIC = {("ServiceAccount", "default"), ("ConfigMap", "kube-root-ca.crt")}
@@ -47,7 +48,8 @@ def is_of_database(body: Body, name: str, components: Collection[str], *, is_las
     ``is_last`` says that no other Cluster is in the namespace, so that objects which Clusters share are deleted too. An
     adopted orphan is never deleted.
     """
-    labels, workloads = body["metadata"].get("labels") or {}, [f"{name}-{each}" for each in components]
+    labels = body["metadata"].get("labels") or {}
+    workloads = [f"{name}-{each}" for each in components]
     if ADOPTED_LABEL.items() <= labels.items():
         return False
     if any(each.items() <= labels.items() for each in (KUBEBLOCKS_LABEL, INSTANCE_SET_LABEL)):

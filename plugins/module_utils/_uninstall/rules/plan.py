@@ -21,7 +21,8 @@ DATABASES, OPERATOR, LOAD_BALANCERS, NAMESPACES, CILIUM = LEVELS = (
     "namespaces",
     "cilium",
 )
-NO_NETWORK, ADOPTED_OPERATOR = "uninstall.no_network", "uninstall.earlier_operator"
+NO_NETWORK = "uninstall.no_network"
+ADOPTED_OPERATOR = "uninstall.earlier_operator"
 FOREIGN_DATABASE = "uninstall.foreign_database"
 
 

@@ -31,22 +31,13 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._failover.
     OTHER_UNREACHABLE,
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._findings.finding import Finding
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._health.rules.verdict import (
-    ALIVE,
-    API_DOWN,
-    DATA_DOWN,
-    DEAD,
-    OBSERVER_ISOLATED,
-    UNKNOWN,
-)
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._health.rules.verdict import Health
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.context_record import (
     ContextIdentity,
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.quorum import (
-    LOST,
-    NO_SPARE,
-    SAFE,
     QuorumMember,
+    Safety,
     calculate_quorum,
 )
 
@@ -70,7 +61,7 @@ def make_reachable(name: str, uid: str) -> ContextIdentity:
     return ContextIdentity(make_entry(name), make_entry(name, uid=uid))
 
 
-def make_databases(verdict: str = SAFE, *contexts: str, **changed: Any) -> list[AffectedDatabase]:
+def make_databases(verdict: str = Safety.SAFE, *contexts: str, **changed: Any) -> list[AffectedDatabase]:
     """Return a list with one etcd that has members in these contexts, and whose quorum has this verdict.
 
     The default contexts are the first three data planes. With the verdict "", the quorum is unknown.
@@ -86,7 +77,7 @@ BASE: dict[str, Any] = {
     "marked": (),
     "identities": {name: make_reachable(name, f"uid of {name}") for name in (CONTROL, *PLANES)}
     | {B: make_unreachable(B)},
-    "verdicts": {A: ALIVE, B: DEAD, C: ALIVE, D: ALIVE},
+    "verdicts": {A: Health.ALIVE, B: Health.DEAD, C: Health.ALIVE, D: Health.ALIVE},
     "has_control_plane_view": True,
     "databases": make_databases(),
 }
@@ -109,7 +100,7 @@ B_IS_CONTROL = make_reachable(B, "uid of control")
 B_WAS_CONTROL = ContextIdentity(make_entry(B, uid="uid of control"), make_entry(B, uid=""))
 B_MOVED, A_HAS_CA_OF_B = make_unreachable(B, server="new"), ContextIdentity(make_entry(A, ca_hash="CA of k8s-2"))
 A_IS_CONTROL = {"operator_contexts": TWO, "identities": {A: make_reachable(A, "uid of control")}}
-OTHERS_ARE_DEAD = {"operator_contexts": PLANES, "verdicts": {A: DEAD, D: API_DOWN}}
+OTHERS_ARE_DEAD = {"operator_contexts": PLANES, "verdicts": {A: Health.DEAD, D: Health.API_DOWN}}
 PENDING: dict[str, Any] = {"has_pending_change": True}
 RUNNING: dict[str, Any] = {"operations": ["OpsRequest etcd/restart-one"]}
 MAJORITY, TOO_MANY = (MAJORITY_MARKED, CONTROL), (MULTIPLE, CONTROL)
@@ -226,73 +217,79 @@ CASES: dict[str, tuple[dict[str, Any], Summary]] = {
     "all, already marked": ({"contexts": THREE, "marked": THREE}, []),
     "two of three, one already marked": ({"contexts": (A, B), "marked": (A,)}, [MAJORITY]),
     # The verdict must show that the context is unreachable, except for maintenance.
-    "only the API server is down": ({"verdicts": {B: API_DOWN}}, []),
-    "alive": ({"verdicts": {B: ALIVE}}, [(NOT_DEAD, B)]),
-    "alive, for maintenance": ({"verdicts": {B: ALIVE}, "purpose": MAINTENANCE}, []),
-    "alive, for another purpose": ({"verdicts": {B: ALIVE}, "purpose": "fun"}, [(NOT_DEAD, B)]),
+    "only the API server is down": ({"verdicts": {B: Health.API_DOWN}}, []),
+    "alive": ({"verdicts": {B: Health.ALIVE}}, [(NOT_DEAD, B)]),
+    "alive, for maintenance": ({"verdicts": {B: Health.ALIVE}, "purpose": MAINTENANCE}, []),
+    "alive, for another purpose": ({"verdicts": {B: Health.ALIVE}, "purpose": "fun"}, [(NOT_DEAD, B)]),
     "dead, for maintenance": ({"purpose": MAINTENANCE}, []),
-    "only members are down": ({"verdicts": {B: DATA_DOWN}}, [(NOT_DEAD, B)]),
-    "only members are down, for maintenance": ({"verdicts": {B: DATA_DOWN}, "purpose": MAINTENANCE}, []),
-    "unknown": ({"verdicts": {B: UNKNOWN}}, [(WEAK_EVIDENCE, B)]),
-    "unknown, for maintenance": ({"verdicts": {B: UNKNOWN}, "purpose": MAINTENANCE}, [(WEAK_EVIDENCE, B)]),
-    "unknown, no control plane view": ({"verdicts": {B: UNKNOWN}, "has_control_plane_view": False}, [(NOT_DEAD, B)]),
-    "this host is isolated": ({"verdicts": {B: OBSERVER_ISOLATED}}, [(WEAK_EVIDENCE, B)]),
+    "only members are down": ({"verdicts": {B: Health.DATA_DOWN}}, [(NOT_DEAD, B)]),
+    "only members are down, for maintenance": ({"verdicts": {B: Health.DATA_DOWN}, "purpose": MAINTENANCE}, []),
+    "unknown": ({"verdicts": {B: Health.UNKNOWN}}, [(WEAK_EVIDENCE, B)]),
+    "unknown, for maintenance": ({"verdicts": {B: Health.UNKNOWN}, "purpose": MAINTENANCE}, [(WEAK_EVIDENCE, B)]),
+    "unknown, no control plane view": (
+        {"verdicts": {B: Health.UNKNOWN}, "has_control_plane_view": False},
+        [(NOT_DEAD, B)],
+    ),
+    "this host is isolated": ({"verdicts": {B: Health.OBSERVER_ISOLATED}}, [(WEAK_EVIDENCE, B)]),
     "this host is isolated, no control plane view": (
-        {"verdicts": {B: OBSERVER_ISOLATED}, "has_control_plane_view": False},
+        {"verdicts": {B: Health.OBSERVER_ISOLATED}, "has_control_plane_view": False},
         [(NOT_DEAD, B)],
     ),
     "no verdict": ({"verdicts": {B: None}}, [(WEAK_EVIDENCE, B)]),
-    "alive, already marked": ({"verdicts": {B: ALIVE}, "marked": (B,)}, []),
+    "alive, already marked": ({"verdicts": {B: Health.ALIVE}, "marked": (B,)}, []),
     # Each database should keep its quorum, and a spare while a change is pending.
-    "no quorum": ({"databases": make_databases(LOST)}, [(QUORUM_LOST, B)]),
-    "no quorum, and a pending change": ({"databases": make_databases(LOST, **PENDING)}, [(QUORUM_LOST, B)]),
-    "no quorum elsewhere": ({"databases": make_databases(LOST, A, C)}, []),
-    "no quorum, already marked": ({"databases": make_databases(LOST), "marked": (B,)}, []),
-    "no spare": ({"databases": make_databases(NO_SPARE)}, []),
-    "no spare, and a pending change": ({"databases": make_databases(NO_SPARE, **PENDING)}, [(NO_SPARE_RISK, B)]),
-    "no spare, and a pending change elsewhere": ({"databases": make_databases(NO_SPARE, A, C, **PENDING)}, []),
-    "a spare, and a pending change": ({"databases": make_databases(SAFE, **PENDING)}, []),
+    "no quorum": ({"databases": make_databases(Safety.LOST)}, [(QUORUM_LOST, B)]),
+    "no quorum, and a pending change": ({"databases": make_databases(Safety.LOST, **PENDING)}, [(QUORUM_LOST, B)]),
+    "no quorum elsewhere": ({"databases": make_databases(Safety.LOST, A, C)}, []),
+    "no quorum, already marked": ({"databases": make_databases(Safety.LOST), "marked": (B,)}, []),
+    "no spare": ({"databases": make_databases(Safety.NO_SPARE)}, []),
+    "no spare, and a pending change": ({"databases": make_databases(Safety.NO_SPARE, **PENDING)}, [(NO_SPARE_RISK, B)]),
+    "no spare, and a pending change elsewhere": ({"databases": make_databases(Safety.NO_SPARE, A, C, **PENDING)}, []),
+    "a spare, and a pending change": ({"databases": make_databases(Safety.SAFE, **PENDING)}, []),
     "unknown quorum": ({"databases": make_databases("", **PENDING)}, []),
     "no member list": ({"databases": make_databases("", is_unknown=True)}, [(QUORUM_LOST, B)]),
     "no member list elsewhere": ({"databases": make_databases("", A, C, is_unknown=True)}, []),
     # No OpsRequest may be running for a database with members there.
-    "an operation": ({"databases": make_databases(SAFE, **RUNNING)}, [(STUCK_OPERATION, B)]),
+    "an operation": ({"databases": make_databases(Safety.SAFE, **RUNNING)}, [(STUCK_OPERATION, B)]),
     "an operation, only the API server is down": (
-        {"databases": make_databases(SAFE, **RUNNING), "verdicts": {B: API_DOWN}},
+        {"databases": make_databases(Safety.SAFE, **RUNNING), "verdicts": {B: Health.API_DOWN}},
         [(STUCK_OPERATION, B)],
     ),
     "an operation, for maintenance": (
-        {"databases": make_databases(SAFE, **RUNNING), "verdicts": {B: ALIVE}, "purpose": MAINTENANCE},
+        {"databases": make_databases(Safety.SAFE, **RUNNING), "verdicts": {B: Health.ALIVE}, "purpose": MAINTENANCE},
         [(OPERATION_IN_PROGRESS, B)],
     ),
     "an operation in a dead and an alive context": (
         {
             "operator_contexts": PLANES,
             "contexts": (B, C),
-            "databases": make_databases(SAFE, B, C, **RUNNING),
+            "databases": make_databases(Safety.SAFE, B, C, **RUNNING),
             "purpose": MAINTENANCE,
         },
         [(OPERATION_IN_PROGRESS, B), TOO_MANY],
     ),
-    "an operation elsewhere": ({"databases": make_databases(SAFE, A, C, **RUNNING)}, []),
+    "an operation elsewhere": ({"databases": make_databases(Safety.SAFE, A, C, **RUNNING)}, []),
     "an operation, unknown quorum": ({"databases": make_databases("", **RUNNING)}, [(STUCK_OPERATION, B)]),
     # The contexts that stay unmarked should respond.
-    "another is dead": ({"verdicts": {C: DEAD}}, [(OTHER_UNREACHABLE, C)]),
-    "another's API server is down": ({"verdicts": {C: API_DOWN}}, [(OTHER_UNREACHABLE, C)]),
-    "another is unknown": ({"verdicts": {C: UNKNOWN}}, []),
+    "another is dead": ({"verdicts": {C: Health.DEAD}}, [(OTHER_UNREACHABLE, C)]),
+    "another's API server is down": ({"verdicts": {C: Health.API_DOWN}}, [(OTHER_UNREACHABLE, C)]),
+    "another is unknown": ({"verdicts": {C: Health.UNKNOWN}}, []),
     "another does not respond": (
-        {"verdicts": {C: UNKNOWN}, "not_responding": (C,)},
+        {"verdicts": {C: Health.UNKNOWN}, "not_responding": (C,)},
         [(OTHER_UNREACHABLE, C)],
     ),
     "another is dead, already marked": (OTHERS_ARE_DEAD | {"marked": (A, D)}, [MAJORITY]),
-    "another is dead, marked too": (OTHERS_ARE_DEAD | {"contexts": (D, B), "verdicts": {D: API_DOWN}}, [TOO_MANY]),
+    "another is dead, marked too": (
+        OTHERS_ARE_DEAD | {"contexts": (D, B), "verdicts": {D: Health.API_DOWN}},
+        [TOO_MANY],
+    ),
     "two others are dead": (OTHERS_ARE_DEAD, [(OTHER_UNREACHABLE, A), (OTHER_UNREACHABLE, D)]),
-    "one outside the operator is dead": ({"verdicts": {D: DEAD}}, []),
-    "another is dead, nothing to mark": ({"verdicts": {C: DEAD}, "marked": (B,)}, []),
+    "one outside the operator is dead": ({"verdicts": {D: Health.DEAD}}, []),
+    "another is dead, nothing to mark": ({"verdicts": {C: Health.DEAD}, "marked": (B,)}, []),
     # Nothing but the list of marked contexts may change in the operator.
     "the release differs": ({"release_problem": "another image"}, [(RELEASE_DIFFERS, CONTROL)]),
     # Several contexts should not be marked in one run.
-    "two at once": ({"operator_contexts": PLANES, "contexts": (C, B), "verdicts": {C: DEAD}}, [TOO_MANY]),
+    "two at once": ({"operator_contexts": PLANES, "contexts": (C, B), "verdicts": {C: Health.DEAD}}, [TOO_MANY]),
     "two, one already marked": ({"operator_contexts": PLANES, "contexts": (C, B), "marked": (C,)}, []),
     # All rules: sorted by rule, then by context
     "everything": (
@@ -305,9 +302,12 @@ CASES: dict[str, tuple[dict[str, Any], Summary]] = {
                 B: B_IS_CONTROL,
                 C: make_unreachable(C, ca_hash="new"),
             },
-            "verdicts": {A: DEAD, B: ALIVE, C: UNKNOWN, D: API_DOWN},
+            "verdicts": {A: Health.DEAD, B: Health.ALIVE, C: Health.UNKNOWN, D: Health.API_DOWN},
             "marked": (D,),
-            "databases": [*make_databases(NO_SPARE, C, **PENDING), *make_databases(LOST, B, C, **RUNNING)],
+            "databases": [
+                *make_databases(Safety.NO_SPARE, C, **PENDING),
+                *make_databases(Safety.LOST, B, C, **RUNNING),
+            ],
             "release_problem": "another image",
         },
         [
@@ -403,9 +403,9 @@ def test_message_of_a_lost_quorum() -> None:
     )
 
 
-@pytest.mark.parametrize(("verdict", "risk"), [(LOST, QUORUM_LOST), (NO_SPARE, NO_SPARE_RISK)])
+@pytest.mark.parametrize(("verdict", "risk"), [(Safety.LOST, QUORUM_LOST), (Safety.NO_SPARE, NO_SPARE_RISK)])
 def test_one_refusal_per_database(verdict: str, risk: str) -> None:
     databases = make_databases(verdict, C, A, B, **PENDING)
-    findings = get_refusals((C, B), operator_contexts=PLANES, verdicts={C: DEAD}, databases=databases)
+    findings = get_refusals((C, B), operator_contexts=PLANES, verdicts={C: Health.DEAD}, databases=databases)
     assert summarize(findings) == [(risk, B), TOO_MANY]
     assert findings[0].message == f"database etcd/one, with members in k8s-2 and k8s-3: it is {verdict}"

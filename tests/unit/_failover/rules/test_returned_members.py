@@ -8,14 +8,8 @@ from functools import partial
 import pytest
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._failover.rules.unmark import (
-    ANSWERS,
-    EMPTY,
-    FORMER,
-    LISTED,
-    NEVER_MADE,
-    REMOVED,
-    UNLISTED,
     MemberTraces,
+    ReturnState,
     get_member_state,
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.quorum import QuorumMember
@@ -32,7 +26,7 @@ def test_healthy_member_needs_no_traces() -> None:
     def fail() -> MemberTraces:
         raise AssertionError
 
-    assert get_member_state("a", make_member_list("a", by_quorum=False, healthy=True), fail) == ANSWERS
+    assert get_member_state("a", make_member_list("a", by_quorum=False, healthy=True), fail) == ReturnState.ANSWERS
 
 
 def test_member_that_was_given_up() -> None:
@@ -40,8 +34,8 @@ def test_member_that_was_given_up() -> None:
     traces = MemberTraces("", ["Bound"], was_recorded=True, is_former=False)
     for by_quorum in (True, False):
         members = make_member_list("a", "b", by_quorum=by_quorum)
-        assert get_member_state("a", members, lambda: traces, was_given_up=True) == UNLISTED
-        assert get_member_state("a", members, lambda: traces) == LISTED
+        assert get_member_state("a", members, lambda: traces, was_given_up=True) == ReturnState.UNLISTED
+        assert get_member_state("a", members, lambda: traces) == ReturnState.LISTED
 
 
 @pytest.mark.parametrize("is_listed", [True, False])
@@ -55,13 +49,15 @@ def test_state_of_a_member_without_an_answer(is_listed: bool, by_quorum: bool) -
     for (pod, last_message), claims, was_recorded, is_former in cases:
         read_traces = partial(MemberTraces, pod, claims, was_recorded, is_former, last_message)
         state = get_member_state("a", member_list, read_traces)
-        if state == REMOVED:  # users delete its data then, so the quorum must confirm it and data must exist
+        if (
+            state == ReturnState.REMOVED
+        ):  # users delete its data then, so the quorum must confirm it and data must exist
             assert by_quorum and not is_former and (pod or any(claims)) and (not is_listed or last_message == "removed")
-        if state in (LISTED, UNLISTED):
+        if state in (ReturnState.LISTED, ReturnState.UNLISTED):
             assert pod != "there" and claims and set(claims) == {"Bound"} and not is_former
-            assert (state == UNLISTED) is (by_quorum and not is_listed)
-        if state == NEVER_MADE:
+            assert (state == ReturnState.UNLISTED) is (by_quorum and not is_listed)
+        if state == ReturnState.NEVER_MADE:
             assert not pod and not any(claims) and (not was_recorded or is_former or not is_listed)
-        if state == EMPTY:
+        if state == ReturnState.EMPTY:
             assert not is_former and (last_message == "bootstrapped" or pod != "there")
-        assert (state == FORMER) is (is_former and bool(pod or any(claims)))
+        assert (state == ReturnState.FORMER) is (is_former and bool(pod or any(claims)))

@@ -17,39 +17,26 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._failover.
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._failover.rules.unmark import (
     ADOPT,
-    ANSWERS,
     CREDENTIAL_PROBLEM,
     DELETE,
-    EMPTY,
     EMPTY_DISK,
-    FORMER,
     IDENTITY,
-    LISTED,
     MEMBER_PROBLEM,
-    NEVER_MADE,
     NOT_ALIVE,
     ORPHAN_ACTIONS,
     ORPHANS,
-    REMOVED,
     REPORT,
-    STATE_UNKNOWN,
-    UNLISTED,
     ReturningContext,
     ReturningMember,
+    ReturnState,
     check_unmark,
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._findings.finding import Finding, select_blocking
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._health.rules.verdict import (
-    ALIVE,
-    API_DOWN,
-    DATA_DOWN,
-    DEAD,
-    OBSERVER_ISOLATED,
-    UNKNOWN,
-)
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._health.rules.verdict import Health
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.context_record import (
     ContextIdentity,
 )
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._failover.rules import unmark
 
 B, C = "k8s-2", "k8s-3"
 RECORDED = {"uid": "uid of k8s-2", "server": "https://k8s-2:6443", "ca_hash": "CA of k8s-2"}
@@ -58,17 +45,19 @@ RECORDED = {"uid": "uid of k8s-2", "server": "https://k8s-2:6443", "ca_hash": "C
 def make_members(*states: str, database: str = "etcd/one", first: int = 1) -> list[ReturningMember]:
     """Return one member of a database with three voters for each state, numbered from ``first``."""
     return [
-        ReturningMember(f"{database} {database.rpartition('/')[2]}-etcd-{number}", database, state, voters=3)
+        ReturningMember(
+            f"{database} {database.rpartition('/')[2]}-etcd-{number}", database, ReturnState(state), voters=3
+        )
         for number, state in enumerate(states, first)
     ]
 
 
 HEALTHY = ReturningContext(
     ContextIdentity(RECORDED, RECORDED),
-    ALIVE,
+    Health.ALIVE,
     is_stable=True,
     has_control_plane_view=True,
-    members=make_members(ANSWERS),
+    members=make_members(ReturnState.ANSWERS),
     voters={"etcd/one": 3},
     all_contexts_answered=True,
 )
@@ -82,54 +71,58 @@ CASES: dict[str, Case] = {
     # The context must have been alive for a whole window, also as seen from the control plane.
     **{
         f"its verdict is {verdict}": ({"verdict": verdict}, {}, [NOT_ALIVE])
-        for verdict in (API_DOWN, DATA_DOWN, DEAD, OBSERVER_ISOLATED, UNKNOWN)
+        for verdict in (Health.API_DOWN, Health.DATA_DOWN, Health.DEAD, Health.OBSERVER_ISOLATED, Health.UNKNOWN)
     },
     "not stable": ({"is_stable": False}, {}, [NOT_ALIVE]),
-    "dead, not stable": ({"verdict": DEAD, "is_stable": False}, {}, [NOT_ALIVE]),
+    "dead, not stable": ({"verdict": Health.DEAD, "is_stable": False}, {}, [NOT_ALIVE]),
     "volumes without Pods": (
-        {"verdict": DATA_DOWN, "members": make_members(LISTED, LISTED)},
+        {"verdict": Health.DATA_DOWN, "members": make_members(ReturnState.LISTED, ReturnState.LISTED)},
         {},
         [WEAK_EVIDENCE, WEAK_EVIDENCE],
     ),
     "volumes without Pods, not stable": (
-        {"verdict": DATA_DOWN, "members": make_members(LISTED), "is_stable": False},
+        {"verdict": Health.DATA_DOWN, "members": make_members(ReturnState.LISTED), "is_stable": False},
         {},
         [NOT_ALIVE, WEAK_EVIDENCE],
     ),
     "a volume without a Pod, and an unknown member": (
-        {"verdict": DATA_DOWN, "members": make_members(LISTED, STATE_UNKNOWN)},
+        {"verdict": Health.DATA_DOWN, "members": make_members(ReturnState.LISTED, ReturnState.UNKNOWN)},
         {},
         [NOT_ALIVE, WEAK_EVIDENCE, MEMBER_PROBLEM],
     ),
     "a volume without a Pod, and an empty disk": (
-        {"verdict": DATA_DOWN, "members": make_members(LISTED, EMPTY)},
+        {"verdict": Health.DATA_DOWN, "members": make_members(ReturnState.LISTED, ReturnState.EMPTY)},
         {},
         [NOT_ALIVE, WEAK_EVIDENCE, EMPTY_DISK],
     ),
     "volumes without Pods, and no quorum elsewhere": (
-        {"verdict": UNKNOWN, "is_reachable": True, "members": make_members(LISTED, LISTED)},
+        {
+            "verdict": Health.UNKNOWN,
+            "is_reachable": True,
+            "members": make_members(ReturnState.LISTED, ReturnState.LISTED),
+        },
         {},
         [WEAK_EVIDENCE, WEAK_EVIDENCE],
     ),
     "a volume without a Pod, not reachable by all": (
-        {"verdict": UNKNOWN, "members": make_members(LISTED)},
+        {"verdict": Health.UNKNOWN, "members": make_members(ReturnState.LISTED)},
         {},
         [NOT_ALIVE, WEAK_EVIDENCE],
     ),
     "a member was never created": (
-        {"verdict": DATA_DOWN, "members": make_members(NEVER_MADE, ANSWERS)},
+        {"verdict": Health.DATA_DOWN, "members": make_members(ReturnState.NEVER_MADE, ReturnState.ANSWERS)},
         {},
         [WEAK_EVIDENCE],
     ),
-    "objects of a deleted Cluster": ({"members": make_members(FORMER)}, {}, [MEMBER_PROBLEM]),
+    "objects of a deleted Cluster": ({"members": make_members(ReturnState.FORMER)}, {}, [MEMBER_PROBLEM]),
     "dead, a volume without a Pod": (
-        {"verdict": DEAD, "members": make_members(LISTED)},
+        {"verdict": Health.DEAD, "members": make_members(ReturnState.LISTED)},
         {},
         [NOT_ALIVE, WEAK_EVIDENCE],
     ),
     "no control plane view": ({"has_control_plane_view": False}, {}, [NOT_ALIVE]),
     "dead, no control plane view": (
-        {"verdict": DEAD, "has_control_plane_view": False},
+        {"verdict": Health.DEAD, "has_control_plane_view": False},
         {},
         [NOT_ALIVE, NOT_ALIVE],
     ),
@@ -191,15 +184,30 @@ CASES: dict[str, Case] = {
     ),
     "no orphans, another context is unreachable": ({"all_contexts_answered": False}, {"orphan_action": DELETE}, []),
     # Each member must be able to start safely.
-    "a member was removed": ({"members": make_members(ANSWERS, REMOVED)}, {}, [MEMBER_PROBLEM]),
-    "a member in an unknown state": ({"members": make_members(STATE_UNKNOWN, ANSWERS)}, {}, [MEMBER_PROBLEM]),
-    "a member with a volume and no Pod": ({"members": make_members(LISTED, ANSWERS)}, {}, [WEAK_EVIDENCE]),
-    "an unknown member with a volume and no Pod": ({"members": make_members(UNLISTED, ANSWERS)}, {}, [WEAK_EVIDENCE]),
-    "a member in an undefined state": ({"members": make_members("odd")}, {}, [MEMBER_PROBLEM]),
+    "a member was removed": ({"members": make_members(ReturnState.ANSWERS, ReturnState.REMOVED)}, {}, [MEMBER_PROBLEM]),
+    "a member in an unknown state": (
+        {"members": make_members(ReturnState.UNKNOWN, ReturnState.ANSWERS)},
+        {},
+        [MEMBER_PROBLEM],
+    ),
+    "a member with a volume and no Pod": (
+        {"members": make_members(ReturnState.LISTED, ReturnState.ANSWERS)},
+        {},
+        [WEAK_EVIDENCE],
+    ),
+    "an unknown member with a volume and no Pod": (
+        {"members": make_members(ReturnState.UNLISTED, ReturnState.ANSWERS)},
+        {},
+        [WEAK_EVIDENCE],
+    ),
     "no members": ({"members": []}, {}, []),
     # No member may have an empty disk.
-    "an empty disk": ({"members": make_members(EMPTY)}, {}, [EMPTY_DISK]),
-    "two empty disks": ({"members": make_members(EMPTY, ANSWERS, EMPTY)}, {}, [EMPTY_DISK, EMPTY_DISK]),
+    "an empty disk": ({"members": make_members(ReturnState.EMPTY)}, {}, [EMPTY_DISK]),
+    "two empty disks": (
+        {"members": make_members(ReturnState.EMPTY, ReturnState.ANSWERS, ReturnState.EMPTY)},
+        {},
+        [EMPTY_DISK, EMPTY_DISK],
+    ),
 }
 
 
@@ -217,7 +225,9 @@ def test_refusals(name: str) -> None:
     assert {refusal.subject for refusal in findings} <= {B}
     accepted = [refusal for refusal in findings if refusal not in select_blocking(findings, RISKS)]
     states = [member.state for member in CASES[name][0].get("members", [])]
-    assert len(accepted) == sum(states.count(state) for state in (LISTED, UNLISTED, NEVER_MADE))
+    assert len(accepted) == sum(
+        states.count(state) for state in (ReturnState.LISTED, ReturnState.UNLISTED, ReturnState.NEVER_MADE)
+    )
 
 
 # Case → message of its only refusal.
@@ -289,14 +299,24 @@ def test_messages(name: str) -> None:
 # Name → returning members in k8s-2 and in k8s-3, number of voters of etcd/one (None: unknown), and for each refusal how
 # many disks the message reports as empty; empty if they are too few to be dangerous together.
 EMPTY_DISKS: dict[str, tuple[list[ReturningMember], list[ReturningMember], int | None, list[str]]] = {
-    "one of three": (make_members(EMPTY), make_members(ANSWERS), 3, [""]),
-    "two of three": (make_members(EMPTY, EMPTY), [], 3, ["2 of 3", "2 of 3"]),
-    "two of three, in two contexts": (make_members(EMPTY), make_members(EMPTY), 3, ["2 of 3", "2 of 3"]),
-    "two of nine": (make_members(EMPTY, EMPTY), [], 9, ["2 of 9", "2 of 9"]),
-    "one of one": (make_members(EMPTY), [], 1, ["1 of 1"]),
-    "one of two": (make_members(EMPTY), [], 2, [""]),
-    "one of an unknown number": (make_members(EMPTY), [], None, ["1 of an unknown number of"]),
-    "one of each of two databases": (make_members(EMPTY), make_members(EMPTY, database="etcd/two"), 3, ["", ""]),
+    "one of three": (make_members(ReturnState.EMPTY), make_members(ReturnState.ANSWERS), 3, [""]),
+    "two of three": (make_members(ReturnState.EMPTY, ReturnState.EMPTY), [], 3, ["2 of 3", "2 of 3"]),
+    "two of three, in two contexts": (
+        make_members(ReturnState.EMPTY),
+        make_members(ReturnState.EMPTY),
+        3,
+        ["2 of 3", "2 of 3"],
+    ),
+    "two of nine": (make_members(ReturnState.EMPTY, ReturnState.EMPTY), [], 9, ["2 of 9", "2 of 9"]),
+    "one of one": (make_members(ReturnState.EMPTY), [], 1, ["1 of 1"]),
+    "one of two": (make_members(ReturnState.EMPTY), [], 2, [""]),
+    "one of an unknown number": (make_members(ReturnState.EMPTY), [], None, ["1 of an unknown number of"]),
+    "one of each of two databases": (
+        make_members(ReturnState.EMPTY),
+        make_members(ReturnState.EMPTY, database="etcd/two"),
+        3,
+        ["", ""],
+    ),
 }
 
 
@@ -328,7 +348,7 @@ OLD_MEMBERS: dict[str, tuple[int, int, int, bool]] = {
 def test_members_that_would_start_with_old_data(name: str) -> None:
     """Check that members with old data are refused if together they would be a quorum of their old etcd."""
     in_b, in_c, replicas, is_refused = OLD_MEMBERS[name]
-    member = ReturningMember("etcd/one one-etcd-1", "etcd/one", UNLISTED, replicas)
+    member = ReturningMember("etcd/one one-etcd-1", "etcd/one", ReturnState.UNLISTED, replicas)
     other = replace(member, database="etcd/two")
     returning = {B: replace(HEALTHY, members=[other, *in_b * [member]]), C: replace(HEALTHY, members=in_c * [member])}
     findings = check_unmark(returning, orphan_action=REPORT, delete_claims=())
@@ -339,11 +359,11 @@ def test_members_that_would_start_with_old_data(name: str) -> None:
 def test_order_of_refusals() -> None:
     unhealthy = ReturningContext(
         ContextIdentity(RECORDED, {**RECORDED, "uid": "", "ca_hash": "new"}),
-        UNKNOWN,
+        Health.UNKNOWN,
         is_stable=False,
         has_control_plane_view=False,
         credential_problem="Unauthorized",
-        members=make_members(EMPTY, REMOVED, STATE_UNKNOWN),
+        members=make_members(ReturnState.EMPTY, ReturnState.REMOVED, ReturnState.UNKNOWN),
         voters={"etcd/one": 3},
         **WITH_ORPHANS,
     )
@@ -360,7 +380,7 @@ def test_order_of_refusals() -> None:
 
 
 def test_unmarked_context_that_does_not_respond() -> None:
-    options: dict[str, Any] = {"other_verdicts": {C: UNKNOWN}, "orphan_action": REPORT, "delete_claims": ()}
+    options: dict[str, Any] = {"other_verdicts": {C: Health.UNKNOWN}, "orphan_action": REPORT, "delete_claims": ()}
     assert check_unmark({B: HEALTHY}, **options) == []
     findings = check_unmark({B: HEALTHY}, not_responding=[C], **options)
     assert [(refusal.id, refusal.subject) for refusal in findings] == [(OTHER_UNREACHABLE, C)]
@@ -369,3 +389,8 @@ def test_unmarked_context_that_does_not_respond() -> None:
 
 def test_orphan_actions() -> None:
     assert ORPHAN_ACTIONS == (REPORT, ADOPT, DELETE) == ("report", "adopt", "delete")
+
+
+@pytest.mark.parametrize("state", sorted({*ReturnState} - {ReturnState.ANSWERS, ReturnState.EMPTY}))
+def test_each_state_of_a_member_has_a_finding(state: ReturnState) -> None:
+    assert state in unmark._MEMBER_FINDINGS

@@ -11,13 +11,8 @@ from typing import Any
 import pytest
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._health.rules.verdict import (
-    ALIVE,
-    API_DOWN,
-    DATA_DOWN,
-    DEAD,
     HOST,
-    OBSERVER_ISOLATED,
-    UNKNOWN,
+    Health,
     Reachability,
     Sample,
     determine_verdict,
@@ -25,10 +20,8 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._health.ru
     is_isolated,
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.quorum import (
-    LOST,
-    NO_SPARE,
-    SAFE,
     QuorumMember,
+    Safety,
     calculate_quorum,
     quorum,
 )
@@ -68,53 +61,59 @@ ONLY_API_DOWN: dict[str, Any] = {"host": (N, U), "control": (N, U), "k8s_1": (N,
 ONLY_MEMBERS_DOWN: dict[str, Any] = {"host": (Y, U), "control": (Y, U), "k8s_1": (Y, N), "k8s_3": (Y, N)}
 # Name → samples, the verdict on k8s-2.
 CASES: dict[str, tuple[list[Sample], str]] = {
-    "no samples": ([], UNKNOWN),
-    "alive": (make_samples(**ALL_UP), ALIVE),
-    "alive, after one sample": (make_samples(1, **ALL_UP), ALIVE),
-    "dead": (make_samples(**ALL_DOWN), DEAD),
-    "dead, one sample too few": (make_samples(4, 20.0, **ALL_DOWN), UNKNOWN),
-    "dead, one second too short": (make_samples(5, 14.75, **ALL_DOWN), UNKNOWN),
-    "dead, but one vantage reaches a member": (make_samples(**ALL_DOWN | {"k8s_3": (N, Y)}), API_DOWN),
-    "dead, then a member responds": ([*make_samples(5, **ALL_DOWN), make_sample(75, **ONLY_API_DOWN)], UNKNOWN),
-    "alive, then dead in one sample": ([*make_samples(5, **ALL_UP), make_sample(75, **ALL_DOWN)], UNKNOWN),
-    "only the API is down": (make_samples(**ONLY_API_DOWN), API_DOWN),
-    "only the API is down, in two samples": (make_samples(2, **ONLY_API_DOWN), UNKNOWN),
+    "no samples": ([], Health.UNKNOWN),
+    "alive": (make_samples(**ALL_UP), Health.ALIVE),
+    "alive, after one sample": (make_samples(1, **ALL_UP), Health.ALIVE),
+    "dead": (make_samples(**ALL_DOWN), Health.DEAD),
+    "dead, one sample too few": (make_samples(4, 20.0, **ALL_DOWN), Health.UNKNOWN),
+    "dead, one second too short": (make_samples(5, 14.75, **ALL_DOWN), Health.UNKNOWN),
+    "dead, but one vantage reaches a member": (make_samples(**ALL_DOWN | {"k8s_3": (N, Y)}), Health.API_DOWN),
+    "dead, then a member responds": ([*make_samples(5, **ALL_DOWN), make_sample(75, **ONLY_API_DOWN)], Health.UNKNOWN),
+    "alive, then dead in one sample": ([*make_samples(5, **ALL_UP), make_sample(75, **ALL_DOWN)], Health.UNKNOWN),
+    "only the API is down": (make_samples(**ONLY_API_DOWN), Health.API_DOWN),
+    "only the API is down, in two samples": (make_samples(2, **ONLY_API_DOWN), Health.UNKNOWN),
     "alive, then only the API is down in one sample": (
         [*make_samples(5, **ALL_UP), make_sample(75, **ONLY_API_DOWN)],
-        UNKNOWN,
+        Health.UNKNOWN,
     ),
     "the view of the context itself is ignored": (
         make_samples(isolated=B, **ALL_UP | {"k8s_2": (Y, Y), "k8s_3": (Y, Y)}),
-        ALIVE,
+        Health.ALIVE,
     ),
-    "an isolated vantage is ignored": (make_samples(isolated=A, **ALL_UP | {"k8s_1": (N, N)}), ALIVE),
-    "only the members are down": (make_samples(**ONLY_MEMBERS_DOWN), DATA_DOWN),
-    "the members reach only themselves": (make_samples(**ONLY_MEMBERS_DOWN | {"k8s_2": (Y, Y)}), DATA_DOWN),
-    "the vantages disagree about the API": (make_samples(**ALL_UP | {"control": (N, U)}), UNKNOWN),
+    "an isolated vantage is ignored": (make_samples(isolated=A, **ALL_UP | {"k8s_1": (N, N)}), Health.ALIVE),
+    "only the members are down": (make_samples(**ONLY_MEMBERS_DOWN), Health.DATA_DOWN),
+    "the members reach only themselves": (make_samples(**ONLY_MEMBERS_DOWN | {"k8s_2": (Y, Y)}), Health.DATA_DOWN),
+    "the vantages disagree about the API": (make_samples(**ALL_UP | {"control": (N, U)}), Health.UNKNOWN),
     "only this host and the control plane may reach the API": (
         make_samples(**ALL_UP | {"k8s_1": (N, Y), "k8s_3": (N, Y)}),
-        ALIVE,
+        Health.ALIVE,
     ),
-    "the vantages disagree about the members": (make_samples(**ALL_UP | {"k8s_1": (Y, N)}), UNKNOWN),
-    "only this host checked the API": (make_samples(host=(N, U), k8s_1=(U, N), k8s_3=(U, N)), UNKNOWN),
+    "the vantages disagree about the members": (make_samples(**ALL_UP | {"k8s_1": (Y, N)}), Health.UNKNOWN),
+    "only this host checked the API": (make_samples(host=(N, U), k8s_1=(U, N), k8s_3=(U, N)), Health.UNKNOWN),
     "down from two vantages, but from others in each sample": (
         [
             make_sample(15.0 * n, host=(N, U), k8s_3=(U, N), **dict[str, Any]({("k8s_1", "control")[n % 2]: (N, N)}))
             for n in range(5)
         ],
-        UNKNOWN,
+        Health.UNKNOWN,
     ),
-    "dead, two vantages checked the API": (make_samples(host=(N, U), control=(N, U), k8s_1=(U, N)), DEAD),
-    "members not checked": (make_samples(host=(N, U), control=(N, U)), UNKNOWN),
-    "dead, then alive in four samples": ([*make_samples(5, **ALL_DOWN), *make_samples(5, **ALL_UP)[1:]], UNKNOWN),
+    "dead, two vantages checked the API": (make_samples(host=(N, U), control=(N, U), k8s_1=(U, N)), Health.DEAD),
+    "members not checked": (make_samples(host=(N, U), control=(N, U)), Health.UNKNOWN),
+    "dead, then alive in four samples": (
+        [*make_samples(5, **ALL_DOWN), *make_samples(5, **ALL_UP)[1:]],
+        Health.UNKNOWN,
+    ),
     "dead, then alive for long enough": (
         [*make_samples(2, **ALL_DOWN), *(make_sample(30 + earlier["at"], **ALL_UP) for earlier in make_samples(5))],
-        ALIVE,
+        Health.ALIVE,
     ),
-    "this host is isolated": ([make_sample(15.0 * n, host_reaches=N, **ALL_DOWN) for n in range(5)], OBSERVER_ISOLATED),
+    "this host is isolated": (
+        [make_sample(15.0 * n, host_reaches=N, **ALL_DOWN) for n in range(5)],
+        Health.OBSERVER_ISOLATED,
+    ),
     "this host is isolated, but reaches it": (
         [make_sample(15.0 * n, host_reaches=N, **ALL_UP) for n in range(5)],
-        ALIVE,
+        Health.ALIVE,
     ),
 }
 
@@ -131,11 +130,11 @@ def test_verdicts(name: str) -> None:
 
 
 def test_verdicts_without_members() -> None:
-    assert get_verdict(make_samples(host=(Y, U), control=(Y, U)), has_members=False) == ALIVE
-    assert get_verdict(make_samples(**ALL_DOWN), has_members=False) == API_DOWN
-    assert get_verdict(make_samples(host=(N, U), control=(U, U)), has_members=False) == UNKNOWN
-    assert get_verdict(make_samples(host_reaches=N, host=(N, U)), has_members=False) == OBSERVER_ISOLATED
-    assert get_verdict(make_samples(host=(N, U), control=(Y, U)), has_members=False) == UNKNOWN
+    assert get_verdict(make_samples(host=(Y, U), control=(Y, U)), has_members=False) == Health.ALIVE
+    assert get_verdict(make_samples(**ALL_DOWN), has_members=False) == Health.API_DOWN
+    assert get_verdict(make_samples(host=(N, U), control=(U, U)), has_members=False) == Health.UNKNOWN
+    assert get_verdict(make_samples(host_reaches=N, host=(N, U)), has_members=False) == Health.OBSERVER_ISOLATED
+    assert get_verdict(make_samples(host=(N, U), control=(Y, U)), has_members=False) == Health.UNKNOWN
 
 
 # Number of clusters, how many of them respond to this host, whether it is isolated.
@@ -156,7 +155,7 @@ def test_vantage_without_a_route_to_api_servers() -> None:
     view: dict[str, Reachability] = {context: {"api": N, "data": Y} for context in (B, C)}
     views = {vantage: views for vantage, views in make_sample(**ALL_UP)["views"].items() if vantage != "control"}
     samples: list[Sample] = [{"at": 15.0 * number, "views": {**views, A: view}} for number in range(5)]
-    assert get_verdict(samples) == ALIVE
+    assert get_verdict(samples) == Health.ALIVE
 
 
 def test_verdicts_against_a_model() -> None:
@@ -172,18 +171,18 @@ def test_verdicts_against_a_model() -> None:
         # Often only this host and the control plane may reach an API server.
         api = {Y} if host == control == Y else {host, control, one, three} - {U}
         data = {one_data, three_data} - {U}
-        if verdict == DEAD:
+        if verdict == Health.DEAD:
             assert api == {N} and data == {N} and [host, control, one, three].count(N) >= 2, answers
-        if verdict == ALIVE:
+        if verdict == Health.ALIVE:
             assert api == {Y} and data == {Y}, answers
-        if verdict == API_DOWN:
+        if verdict == Health.API_DOWN:
             assert api == {N} and Y in data, answers
-        if verdict == DATA_DOWN:
+        if verdict == Health.DATA_DOWN:
             assert api == {Y} and data == {N}, answers
         if api == {N} and data == {N} and [host, control, one, three].count(N) >= 2:
-            assert verdict == DEAD, answers
+            assert verdict == Health.DEAD, answers
         covered.add(verdict)
-    assert covered == {DEAD, ALIVE, API_DOWN, DATA_DOWN, UNKNOWN}
+    assert covered == {Health.DEAD, Health.ALIVE, Health.API_DOWN, Health.DATA_DOWN, Health.UNKNOWN}
 
 
 # Quorum
@@ -250,13 +249,13 @@ def check_quorum(spread: tuple[int, ...], healthy: tuple[int, ...], learners: in
     state = calculate_quorum(make_members(spread, healthy, learners), {f"d{domain}" for domain in lost})
     remaining = [count for domain, count in enumerate(healthy) if domain not in lost]
     assert (state.voters, state.learners, state.healthy_outside) == (voters, learners, sum(remaining))
-    assert (state.verdict != LOST) is has_quorum(sum(remaining), voters)
-    assert (state.verdict == SAFE) is has_quorum(sum(remaining) - 1, voters)
+    assert (state.verdict != Safety.LOST) is has_quorum(sum(remaining), voters)
+    assert (state.verdict == Safety.SAFE) is has_quorum(sum(remaining) - 1, voters)
     assert (state.spare_now >= 0) is has_quorum(sum(healthy), voters)
     for domain, count in enumerate(healthy):
         if domain not in lost and count:
             assert (state.spare_after_next[f"d{domain}"] >= 0) is has_quorum(sum(remaining) - count, voters)
-    assert ("no writes are possible" in state.message) is (state.verdict == LOST)
+    assert ("no writes are possible" in state.message) is (state.verdict == Safety.LOST)
 
 
 def test_loss_of_a_declared_failure_domain() -> None:
@@ -305,9 +304,9 @@ def test_names_do_not_matter() -> None:
 
 def test_member_in_an_unknown_domain_counts_as_lost() -> None:
     three = make_members((1, 1, 1), (1, 1, 1))
-    assert calculate_quorum(three, {"d0"}).verdict == NO_SPARE
+    assert calculate_quorum(three, {"d0"}).verdict == Safety.NO_SPARE
     three[2]["domain"] = ""
-    assert calculate_quorum(three, {"d0"}).verdict == LOST
+    assert calculate_quorum(three, {"d0"}).verdict == Safety.LOST
 
 
 @pytest.mark.parametrize(("voters", "expected"), [(1, 1), (2, 2), (3, 2), (4, 3), (5, 3), (9, 5)])

@@ -12,10 +12,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._failover.
     set_disabled_in_values,
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._failover.rules.rollout import (
-    CONFIGURED,
-    LEADER,
-    RECONCILES,
-    ROLLED_OUT,
+    RolloutStep,
     get_progress,
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._helm.releases import unpack_chart
@@ -232,63 +229,67 @@ def make_rolling_deployments(**status: int) -> KubeObjects:
     return deployments
 
 
-ALL_STEPS = {CONFIGURED, ROLLED_OUT, LEADER, RECONCILES}
+ALL_STEPS = {RolloutStep.CONFIGURED, RolloutStep.ROLLED_OUT, RolloutStep.LEADER, RolloutStep.RECONCILES}
 # Name → state of the rollout, steps that are not reached, beginning of the message.
-ROLLOUTS: dict[str, tuple[dict[str, Any], set[str], str]] = {
+ROLLOUTS: dict[str, tuple[dict[str, Any], set[RolloutStep], str]] = {
     "complete": (make_rollout(), set(), ""),
     "with a container that a service mesh has added": (make_rollout(pods=make_pods_with_proxy()), set(), ""),
     "not configured": (
         make_rollout(
             deployments=[make_deployment(name) for name in DEPLOYMENTS], pods=[make_pod(name) for name in DEPLOYMENTS]
         ),
-        {CONFIGURED, RECONCILES},
+        {RolloutStep.CONFIGURED, RolloutStep.RECONCILES},
         "the new list of marked contexts is missing in kubeblocks, kubeblocks-dataprotection",
     ),
     "configured in one Deployment": (
         make_rollout(deployments=[make_deployment(DEPLOYMENTS[0], "k8s-2"), make_deployment(DEPLOYMENTS[1])]),
-        {CONFIGURED, LEADER, RECONCILES},
+        {RolloutStep.CONFIGURED, RolloutStep.LEADER, RolloutStep.RECONCILES},
         "the new list of marked contexts is missing in kubeblocks-dataprotection",
     ),
     "no Deployments": (make_rollout(deployments=[]), ALL_STEPS, "the operator's Deployments were not found"),
     "not observed": (
         make_rollout(deployments=make_rolling_deployments(observedGeneration=2)),
-        {ROLLED_OUT, RECONCILES},
+        {RolloutStep.ROLLED_OUT, RolloutStep.RECONCILES},
         DEPLOYMENTS[1],
     ),
     "not ready": (
         make_rollout(deployments=make_rolling_deployments(readyReplicas=0)),
-        {ROLLED_OUT, RECONCILES},
+        {RolloutStep.ROLLED_OUT, RolloutStep.RECONCILES},
         DEPLOYMENTS[1],
     ),
     "an old Pod exists": (
         make_rollout(deployments=make_rolling_deployments(replicas=2)),
-        {ROLLED_OUT, RECONCILES},
+        {RolloutStep.ROLLED_OUT, RolloutStep.RECONCILES},
         DEPLOYMENTS[1],
     ),
     "not updated": (
         make_rollout(deployments=make_rolling_deployments(updatedReplicas=0)),
-        {ROLLED_OUT, RECONCILES},
+        {RolloutStep.ROLLED_OUT, RolloutStep.RECONCILES},
         DEPLOYMENTS[1],
     ),
-    "no leader": (make_rollout(leaders=[]), {LEADER, RECONCILES}, "kubeblocks, kubeblocks-dataprotection: no new Pod"),
+    "no leader": (
+        make_rollout(leaders=[]),
+        {RolloutStep.LEADER, RolloutStep.RECONCILES},
+        "kubeblocks, kubeblocks-dataprotection: no new Pod",
+    ),
     "an old Pod is the leader": (
         make_rollout(pods=[make_pod(DEPLOYMENTS[0]), make_pod(DEPLOYMENTS[1], "k8s-2")]),
-        {LEADER, RECONCILES},
+        {RolloutStep.LEADER, RolloutStep.RECONCILES},
         "kubeblocks: no new Pod is the leader",
     ),
     "data protection has no leader": (
         make_rollout(leaders=[f"{DEPLOYMENTS[0]}-5c6d-x7"]),
-        {LEADER, RECONCILES},
+        {RolloutStep.LEADER, RolloutStep.RECONCILES},
         "kubeblocks-dataprotection: no new Pod is the leader",
     ),
     "idle controllers": (
         make_rollout(reconciled={"cluster": 9.0}),
-        {RECONCILES},
+        {RolloutStep.RECONCILES},
         "the controllers component, instanceset",
     ),
     "one idle controller": (
         make_rollout(reconciled={"component": 1.0, "instanceset": 0.0}),
-        {RECONCILES},
+        {RolloutStep.RECONCILES},
         "the controllers instanceset",
     ),
 }
@@ -305,7 +306,9 @@ def test_progress(name: str) -> None:
 
 def test_progress_without_metrics() -> None:
     progress = get_progress(make_rollout(reconciled=None), ["k8s-2"])
-    assert progress.missing == () and progress.reached == ALL_STEPS - {RECONCILES} and not progress.is_counted
+    assert (
+        progress.missing == () and progress.reached == ALL_STEPS - {RolloutStep.RECONCILES} and not progress.is_counted
+    )
     without_databases = get_progress(make_rollout(databases=0, reconciled={"cluster": 0.0}, restarts=3), ["k8s-2"])
     assert without_databases.missing == () and not without_databases.is_counted and without_databases.restarts == 3
 
@@ -314,4 +317,4 @@ def test_terminating_pod_is_no_leader() -> None:
     pods = [make_pod(name, "k8s-2") for name in DEPLOYMENTS]
     for body in pods:
         body["metadata"]["deletionTimestamp"] = "now"
-    assert LEADER not in get_progress(make_rollout(pods=pods), ["k8s-2"]).reached
+    assert RolloutStep.LEADER not in get_progress(make_rollout(pods=pods), ["k8s-2"]).reached

@@ -6,9 +6,8 @@ from collections.abc import Collection, Sequence
 from itertools import combinations_with_replacement, product
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.quorum import (
-    LOST,
-    SAFE,
     QuorumMember,
+    Safety,
     add_coordinator,
     calculate_quorum,
 )
@@ -28,8 +27,8 @@ def test_all_placements() -> None:
             for placement in both
         )
         state = add_coordinator(own, "store", other)
-        assert (state.verdict != LOST) == all(has_majority(each, lost) for each in both)
-        assert (state.verdict == SAFE) == (own.verdict == other.verdict == SAFE)
+        assert (state.verdict != Safety.LOST) == all(has_majority(each, lost) for each in both)
+        assert (state.verdict == Safety.SAFE) == (own.verdict == other.verdict == Safety.SAFE)
         assert {name: spare >= 0 for name, spare in state.spare_after_next.items()} == {
             name: all(has_majority(each, [*lost, name]) for each in both) for name in {*both[0], *both[1]} - {*lost}
         }

@@ -6,11 +6,7 @@ from dataclasses import replace
 from itertools import product
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.roll import (
-    DONE,
-    MOVE_LEADER,
-    REFUSE,
-    REPLACE,
-    WAIT,
+    Action,
     RollMember,
     RollView,
     choose_step,
@@ -51,26 +47,26 @@ def test_member_that_runs_is_only_replaced_while_both_others_are_healthy() -> No
     for view, stuck in product(VIEWS, ((), PODS)):
         kind, member, _missing = choose_step(view, stuck)
         kinds.add(kind)
-        if kind in (REPLACE, MOVE_LEADER):
+        if kind in (Action.REPLACE, Action.MOVE_LEADER):
             assert member and member.reason and member.uid
             assert member.is_down or sum(each.is_healthy for each in view.members if each != member) == 2
-            assert (kind == MOVE_LEADER) == member.is_leader
+            assert (kind == Action.MOVE_LEADER) == member.is_leader
             assert member.is_down or any(each.is_leader for each in view.members)
             assert not view.problems if member.is_healthy else member.pod in stuck
-        if kind == MOVE_LEADER:
+        if kind == Action.MOVE_LEADER:
             assert [each for each in view.members if each.reason] == [member]
-        if kind == DONE:
+        if kind == Action.DONE:
             assert not view.problems and not any(each.reason for each in view.members)
-    assert kinds == {DONE, MOVE_LEADER, REFUSE, REPLACE, WAIT}
+    assert kinds == {Action.DONE, Action.MOVE_LEADER, Action.REFUSE, Action.REPLACE, Action.WAIT}
 
 
 def test_outdated_member_that_is_down_always_gets_a_new_pod() -> None:
     for view in VIEWS:
         if any(each.is_down and each.reason for each in view.members):
-            assert choose_step(view, PODS).kind == REPLACE
+            assert choose_step(view, PODS).kind == Action.REPLACE
 
 
 def test_nothing_is_replaced_while_the_operator_could_not_create_it() -> None:
     for view in VIEWS:
-        assert choose_step(replace(view, unreachable=["k8s-1"]), PODS).kind == WAIT
-        assert choose_step(replace(view, obstacles=["not processed"]), PODS).kind == WAIT
+        assert choose_step(replace(view, unreachable=["k8s-1"]), PODS).kind == Action.WAIT
+        assert choose_step(replace(view, obstacles=["not processed"]), PODS).kind == Action.WAIT

@@ -92,7 +92,8 @@ def _split_records(data: bytes) -> Iterator[bytes]:
     position = 0
     while position + _LENGTH_BYTES <= len(data):
         field = int.from_bytes(data[position : position + _LENGTH_BYTES], "little")
-        length, padding = field & _LENGTH_MASK, (field >> 56) & 0x7
+        length = field & _LENGTH_MASK
+        padding = (field >> 56) & 0x7
         position += _LENGTH_BYTES
         if not length or position + length > len(data):
             return

@@ -14,7 +14,11 @@ from dataclasses import dataclass
 # - REPAIRED: it has the data of the new etcd.
 # - UNCLEAR: its data is unknown, or may be the only data that is left.
 # - WITHOUT_POD: it has a volume but no Pod, which the operator only creates after the mark is removed.
-OLD, EMPTY, REPAIRED, UNCLEAR, WITHOUT_POD = "old", "empty", "repaired", "unclear", "without a Pod"
+OLD = "old"
+EMPTY = "empty"
+REPAIRED = "repaired"
+UNCLEAR = "unclear"
+WITHOUT_POD = "without a Pod"
 
 
 @dataclass(frozen=True)

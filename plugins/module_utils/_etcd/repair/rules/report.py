@@ -73,7 +73,8 @@ def _explain(facts: EtcdFacts, state: str) -> str:
     """Return why a member in this state cannot be repaired now, or what a person can do about it."""
     if state in _ADVICE:
         return _ADVICE[state]
-    healthy, voters = facts.count_healthy(), len(facts.voters)
+    healthy = facts.count_healthy()
+    voters = len(facts.voters)
     counts = f"only {healthy} of {voters} voters are healthy"
     if marked := list_marked(facts):
         counts += f" (without {', '.join(marked)}: if its cluster responds, name the cluster in repair_marked)"

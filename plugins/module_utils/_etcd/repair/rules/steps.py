@@ -26,8 +26,13 @@ from .state import (
     is_removal_safe,
 )
 
-REMOVE, ADD, EMPTY, START, PROMOTE = "remove", "add", "empty", "start", "promote"
-PROTECT, DISARM = "protect", "disarm"
+REMOVE = "remove"
+ADD = "add"
+EMPTY = "empty"
+START = "start"
+PROMOTE = "promote"
+PROTECT = "protect"
+DISARM = "disarm"
 DESCRIPTIONS = {
     REMOVE: "remove it from the member list",
     ADD: "add it as a learner",
@@ -160,7 +165,8 @@ def predict(facts: EtcdFacts, step: Step, new_id: str) -> EtcdFacts:
 
     ``new_id`` stands for the ID that etcd gives to a member that the step adds.
     """
-    listed, member = list(facts.listed), next((each for each in facts.members if each.pod == step.pod), None)
+    listed = list(facts.listed)
+    member = next((each for each in facts.members if each.pod == step.pod), None)
     if step.action == DISARM or member is None:
         return replace(facts, is_corrupt=False)
     if step.action == REMOVE:

@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from ...._findings.finding import Finding
-from .quorum_loss import QUORUM, Voter
+from .quorum_loss import MemberCondition, Voter
 
 
 def check_new_database(database: str, voters: Sequence[Voter], keys: int, *, was_begun: bool) -> list[Finding]:
@@ -19,7 +19,7 @@ def check_new_database(database: str, voters: Sequence[Voter], keys: int, *, was
     ``keys`` is the number of its keys. ``was_begun`` says that an interrupted run has begun to restore this backup into
     the etcd. Then nothing is refused, because its members may have no quorum, and may have the keys of the backup.
     """
-    missing = [f"{voter}: {voter.reason or 'no quorum'}" for voter in voters if voter.state != QUORUM]
+    missing = [f"{voter}: {voter.reason or 'no quorum'}" for voter in voters if voter.state != MemberCondition.QUORUM]
     findings: list[Finding] = []
     if missing and not was_begun:
         findings.append(

@@ -12,10 +12,17 @@ from __future__ import annotations
 # - PREPARED: restored data next to the member's own data.
 # - REPLACED: restored data in place of the member's own data, which etcd has not used yet.
 # - USED: restored data in place of the member's own data, which etcd has used.
-NONE, OUTDATED, PREPARED, REPLACED, USED = "none", "outdated", "prepared", "replaced", "used"
+NONE = "none"
+OUTDATED = "outdated"
+PREPARED = "prepared"
+REPLACED = "replaced"
+USED = "used"
 # The steps. PREPARE restores the data next to the member's own, REPLACE puts it in place, and CLEAN deletes what is no
 # longer needed. FINISHED means that nothing is left to do.
-PREPARE, REPLACE, CLEAN, FINISHED = "prepare", "replace", "clean", "finished"
+PREPARE = "prepare"
+REPLACE = "replace"
+CLEAN = "clean"
+FINISHED = "finished"
 
 
 def choose_step(progress: str, *, has_quorum: bool) -> str:

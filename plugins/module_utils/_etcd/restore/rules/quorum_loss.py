@@ -9,17 +9,20 @@ from __future__ import annotations
 
 from collections.abc import Collection, Sequence
 from dataclasses import dataclass, replace
+from enum import StrEnum
 
 from ...._findings.finding import Finding
 from ...._kubeblocks.rules.quorum import quorum
 
-# The states of a member:
-# - QUORUM: it reads with a quorum.
-# - ALONE: it responds, and has no quorum.
-# - UNCLEAR: it responds, but it is not clear whether it has a quorum.
-# - LEARNER: it is a learner, which has no vote.
-# - LOST: it does not respond.
-QUORUM, ALONE, UNCLEAR, LEARNER, LOST = "quorum", "alone", "unclear", "learner", "lost"
+
+class MemberCondition(StrEnum):
+    """Name the state of a member of an etcd that may have lost its quorum."""
+
+    QUORUM = "quorum"  # it reads with a quorum
+    ALONE = "alone"  # it responds, and has no quorum
+    UNCLEAR = "unclear"  # it responds, but it is not clear whether it has a quorum
+    LEARNER = "learner"  # it is a learner, which has no vote
+    LOST = "lost"  # it does not respond
 
 
 @dataclass(frozen=True)
@@ -28,7 +31,7 @@ class Voter:
 
     pod: str
     context: str
-    state: str  # QUORUM, ALONE, UNCLEAR, LEARNER or LOST
+    state: MemberCondition
     reason: str = ""  # why it has no quorum, why its state is unclear, or why it does not respond
     revision: int = 0  # the revision up to which it has all writes
     cluster_id: str = ""  # the ID of the etcd whose data it uses
@@ -44,7 +47,7 @@ class Voter:
 
 def find_lost(voters: Sequence[Voter]) -> list[str]:
     """Return the sorted Pods of the lost members, which are given up if the etcd is continued from another member."""
-    return sorted(voter.pod for voter in voters if voter.state == LOST)
+    return sorted(voter.pod for voter in voters if voter.state == MemberCondition.LOST)
 
 
 def choose_survivor(voters: Sequence[Voter]) -> Voter | None:
@@ -53,7 +56,7 @@ def choose_survivor(voters: Sequence[Voter]) -> Voter | None:
     Members apply only what the quorum has committed, all in the same order. So the member with the highest revision has
     everything that the others have.
     """
-    alone = [voter for voter in voters if voter.state == ALONE]
+    alone = [voter for voter in voters if voter.state == MemberCondition.ALONE]
     return max(alone, key=lambda voter: (voter.revision, voter.pod), default=None)
 
 
@@ -64,11 +67,11 @@ def give_up_others(members: Sequence[Voter]) -> list[Voter]:
     is no survivor, or if any member has a quorum.
     """
     survivor = choose_survivor(members)
-    if survivor is None or any(member.state == QUORUM for member in members):
+    if survivor is None or any(member.state == MemberCondition.QUORUM for member in members):
         return list(members)
     return [
-        replace(member, state=LOST, reason="it has the data of another etcd")
-        if member.state in (ALONE, LEARNER) and member.cluster_id != survivor.cluster_id
+        replace(member, state=MemberCondition.LOST, reason="it has the data of another etcd")
+        if member.state in (MemberCondition.ALONE, MemberCondition.LEARNER) and member.cluster_id != survivor.cluster_id
         else member
         for member in members
     ]
@@ -88,10 +91,10 @@ def check_restore(
     """
     survivor = choose_survivor(members)
     known = (survivor.peers if survivor else ()) or [member.pod for member in members if member.pod not in former]
-    voters = [member for member in members if member.state != LEARNER and member.pod in known]
-    findings = [_report_unclear(voter) for voter in voters if voter.state == UNCLEAR]
-    responding = [voter for voter in voters if voter.state != LOST]
-    if any(member.state == QUORUM for member in members):
+    voters = [member for member in members if member.state != MemberCondition.LEARNER and member.pod in known]
+    findings = [_report_unclear(voter) for voter in voters if voter.state == MemberCondition.UNCLEAR]
+    responding = [voter for voter in voters if voter.state != MemberCondition.LOST]
+    if any(member.state == MemberCondition.QUORUM for member in members):
         return [_report_quorum(database, members)]
     if len(responding) >= quorum(len(voters)):
         findings.append(_report_majority(database, responding, voters))
@@ -100,7 +103,11 @@ def check_restore(
     lost = find_lost(members)
     if sorted(given_up) != lost:
         findings.append(_report_names(database, lost, given_up))
-    findings += [_report_connected(member) for member in members if member.state == LOST and not member.is_cut_off]
+    findings += [
+        _report_connected(member)
+        for member in members
+        if member.state == MemberCondition.LOST and not member.is_cut_off
+    ]
     return findings + [_report_start(member) for member in _find_dangerous(members, len(voters))]
 
 
@@ -110,14 +117,14 @@ def _find_dangerous(members: Sequence[Voter], voters: int) -> list[Voter]:
     Fewer than a quorum of such members answer no client, so none is returned then. A member that shares its cluster
     with a remaining member is left out, because that cluster cannot be marked.
     """
-    may_start = [member for member in members if member.state == LOST and member.may_start]
-    used = {member.context for member in members if member.state != LOST}
+    may_start = [member for member in members if member.state == MemberCondition.LOST and member.may_start]
+    used = {member.context for member in members if member.state != MemberCondition.LOST}
     return [member for member in may_start if member.context not in used and len(may_start) >= quorum(voters)]
 
 
 def _report_quorum(database: str, voters: Sequence[Voter]) -> Finding:
     """Return the refusal to restore an etcd that still has a quorum."""
-    members = ", ".join(str(voter) for voter in voters if voter.state == QUORUM)
+    members = ", ".join(str(voter) for voter in voters if voter.state == MemberCondition.QUORUM)
     return Finding(
         "restore.quorum",
         database,

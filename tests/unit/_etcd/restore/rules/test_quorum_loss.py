@@ -9,11 +9,7 @@ from dataclasses import replace
 import pytest
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.restore.rules.quorum_loss import (
-    ALONE,
-    LEARNER,
-    LOST,
-    QUORUM,
-    UNCLEAR,
+    MemberCondition,
     Voter,
     check_restore,
     choose_survivor,
@@ -22,12 +18,21 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.rest
 )
 from helpers.findings import NEVER_ACCEPTED
 
-STATES = (QUORUM, ALONE, UNCLEAR, LEARNER, LOST)
+STATES = (
+    MemberCondition.QUORUM,
+    MemberCondition.ALONE,
+    MemberCondition.UNCLEAR,
+    MemberCondition.LEARNER,
+    MemberCondition.LOST,
+)
 
 
 def make_voters(states: Sequence[str], cut_off: bool = True) -> list[Voter]:
     """Return one member for each of these states, each in a context of its own."""
-    return [Voter(f"etcd-{number}", f"k8s-{number}", state, is_cut_off=cut_off) for number, state in enumerate(states)]
+    return [
+        Voter(f"etcd-{number}", f"k8s-{number}", MemberCondition(state), is_cut_off=cut_off)
+        for number, state in enumerate(states)
+    ]
 
 
 def is_allowed_in_model(states: Sequence[str], named: set[int]) -> bool:
@@ -36,13 +41,13 @@ def is_allowed_in_model(states: Sequence[str], named: set[int]) -> bool:
     It does if some voters but no majority are left, all of them are known to be without a quorum, and exactly the lost
     members were named.
     """
-    left = [number for number, state in enumerate(states) if state != LOST]
-    lost = {number for number, state in enumerate(states) if state == LOST}
-    left = [number for number in left if states[number] != LEARNER]
+    left = [number for number, state in enumerate(states) if state != MemberCondition.LOST]
+    lost = {number for number, state in enumerate(states) if state == MemberCondition.LOST}
+    left = [number for number in left if states[number] != MemberCondition.LEARNER]
     return (
         len(left) > 0
         and 2 * len(left) <= len(left) + len(lost)
-        and all(states[number] == ALONE for number in left)
+        and all(states[number] == MemberCondition.ALONE for number in left)
         and named == lost
     )
 
@@ -63,19 +68,63 @@ def test_all_combinations(count: int) -> None:
 
 # Name → states, named members, ids of the findings.
 CASES: dict[str, tuple[tuple[str, ...], tuple[str, ...], list[str]]] = {
-    "two of three are lost": ((ALONE, LOST, LOST), ("etcd-1", "etcd-2"), []),
-    "not named": ((ALONE, LOST, LOST), (), ["restore.names"]),
-    "only one named": ((ALONE, LOST, LOST), ("etcd-1",), ["restore.names"]),
-    "one more named": ((ALONE, LOST, LOST), ("etcd-0", "etcd-1", "etcd-2"), ["restore.names"]),
-    "named twice": ((ALONE, LOST, LOST), ("etcd-1", "etcd-2", "etcd-2"), ["restore.names"]),
-    "a quorum": ((QUORUM, QUORUM, LOST), ("etcd-2",), ["restore.quorum"]),
-    "one member has a quorum": ((QUORUM, LOST, LOST), ("etcd-1", "etcd-2"), ["restore.quorum"]),
-    "two respond without a leader": ((ALONE, ALONE, LOST), ("etcd-2",), ["restore.majority"]),
-    "it is not clear": ((UNCLEAR, LOST, LOST), ("etcd-1", "etcd-2"), ["restore.unclear"]),
-    "a learner and one of two voters": ((ALONE, LEARNER, LOST), ("etcd-2",), []),
-    "a learner that is named": ((ALONE, LEARNER, LOST), ("etcd-1", "etcd-2"), ["restore.names"]),
-    "only a learner is left": ((LEARNER, LOST, LOST), ("etcd-1", "etcd-2"), ["restore.no_survivor"]),
-    "nobody responds": ((LOST, LOST), ("etcd-0", "etcd-1"), ["restore.no_survivor"]),
+    "two of three are lost": (
+        (MemberCondition.ALONE, MemberCondition.LOST, MemberCondition.LOST),
+        ("etcd-1", "etcd-2"),
+        [],
+    ),
+    "not named": ((MemberCondition.ALONE, MemberCondition.LOST, MemberCondition.LOST), (), ["restore.names"]),
+    "only one named": (
+        (MemberCondition.ALONE, MemberCondition.LOST, MemberCondition.LOST),
+        ("etcd-1",),
+        ["restore.names"],
+    ),
+    "one more named": (
+        (MemberCondition.ALONE, MemberCondition.LOST, MemberCondition.LOST),
+        ("etcd-0", "etcd-1", "etcd-2"),
+        ["restore.names"],
+    ),
+    "named twice": (
+        (MemberCondition.ALONE, MemberCondition.LOST, MemberCondition.LOST),
+        ("etcd-1", "etcd-2", "etcd-2"),
+        ["restore.names"],
+    ),
+    "a quorum": (
+        (MemberCondition.QUORUM, MemberCondition.QUORUM, MemberCondition.LOST),
+        ("etcd-2",),
+        ["restore.quorum"],
+    ),
+    "one member has a quorum": (
+        (MemberCondition.QUORUM, MemberCondition.LOST, MemberCondition.LOST),
+        ("etcd-1", "etcd-2"),
+        ["restore.quorum"],
+    ),
+    "two respond without a leader": (
+        (MemberCondition.ALONE, MemberCondition.ALONE, MemberCondition.LOST),
+        ("etcd-2",),
+        ["restore.majority"],
+    ),
+    "it is not clear": (
+        (MemberCondition.UNCLEAR, MemberCondition.LOST, MemberCondition.LOST),
+        ("etcd-1", "etcd-2"),
+        ["restore.unclear"],
+    ),
+    "a learner and one of two voters": (
+        (MemberCondition.ALONE, MemberCondition.LEARNER, MemberCondition.LOST),
+        ("etcd-2",),
+        [],
+    ),
+    "a learner that is named": (
+        (MemberCondition.ALONE, MemberCondition.LEARNER, MemberCondition.LOST),
+        ("etcd-1", "etcd-2"),
+        ["restore.names"],
+    ),
+    "only a learner is left": (
+        (MemberCondition.LEARNER, MemberCondition.LOST, MemberCondition.LOST),
+        ("etcd-1", "etcd-2"),
+        ["restore.no_survivor"],
+    ),
+    "nobody responds": ((MemberCondition.LOST, MemberCondition.LOST), ("etcd-0", "etcd-1"), ["restore.no_survivor"]),
 }
 
 
@@ -92,7 +141,11 @@ def test_lost_clusters_must_be_marked() -> None:
 
     Clusters that respond need no mark, because their Pods can be stopped.
     """
-    findings = check_restore("db/one", make_voters((ALONE, LOST, LOST), cut_off=False), ("etcd-1", "etcd-2"))
+    findings = check_restore(
+        "db/one",
+        make_voters((MemberCondition.ALONE, MemberCondition.LOST, MemberCondition.LOST), cut_off=False),
+        ("etcd-1", "etcd-2"),
+    )
     assert [(finding.id, finding.subject) for finding in findings] == [
         ("restore.not_marked", "k8s-1"),
         ("restore.not_marked", "k8s-2"),
@@ -118,8 +171,11 @@ def test_lost_members_that_may_start(name: str) -> None:
     Such a quorum would answer clients. The survivor's own cluster cannot be marked.
     """
     lost, expected = STARTS[name]
-    voters = [Voter(f"etcd-{n}", context, LOST, may_start=starts) for n, (context, starts) in enumerate(lost, 1)]
-    findings = check_restore("db/one", [Voter("etcd-0", "k8s-0", ALONE), *voters], find_lost(voters))
+    voters = [
+        Voter(f"etcd-{n}", context, MemberCondition.LOST, may_start=starts)
+        for n, (context, starts) in enumerate(lost, 1)
+    ]
+    findings = check_restore("db/one", [Voter("etcd-0", "k8s-0", MemberCondition.ALONE), *voters], find_lost(voters))
     assert [(finding.id, finding.subject) for finding in findings] == [
         ("restore.not_marked", context) for context in expected
     ]
@@ -130,7 +186,9 @@ def test_members_that_were_given_up_before() -> None:
 
     Two of the three voters are lost. The other lost members belong to a former etcd.
     """
-    members = make_voters((ALONE, LOST, LOST, LOST, LOST))
+    members = make_voters(
+        (MemberCondition.ALONE, MemberCondition.LOST, MemberCondition.LOST, MemberCondition.LOST, MemberCondition.LOST)
+    )
     members = [replace(member, may_start=member.pod in ("etcd-1", "etcd-2")) for member in members]
     names = find_lost(members)
     assert check_restore("db/one", members, names) == []
@@ -146,20 +204,30 @@ def test_members_of_another_etcd() -> None:
 
     Such a member cannot form a quorum with the survivor.
     """
-    states = ((ALONE, 9, "new"), (ALONE, 5, "old"), (LEARNER, 0, "new"), (LOST, 0, ""))
+    states = (
+        (MemberCondition.ALONE, 9, "new"),
+        (MemberCondition.ALONE, 5, "old"),
+        (MemberCondition.LEARNER, 0, "new"),
+        (MemberCondition.LOST, 0, ""),
+    )
     members = [Voter(f"etcd-{n}", "k8s", state, "", revision, etcd) for n, (state, revision, etcd) in enumerate(states)]
-    assert [member.state for member in give_up_others(members)] == [ALONE, LOST, LEARNER, LOST]
-    working = [replace(members[0], state=QUORUM), *members[1:]]
+    assert [member.state for member in give_up_others(members)] == [
+        MemberCondition.ALONE,
+        MemberCondition.LOST,
+        MemberCondition.LEARNER,
+        MemberCondition.LOST,
+    ]
+    working = [replace(members[0], state=MemberCondition.QUORUM), *members[1:]]
     assert give_up_others(working) == working
 
 
 # Name → revision and state of each member, the chosen one.
 SURVIVORS: dict[str, tuple[list[tuple[int, str]], str]] = {
-    "the first": ([(9, ALONE), (7, ALONE)], "etcd-0"),
-    "the second": ([(7, ALONE), (9, ALONE)], "etcd-1"),
-    "the best is lost": ([(7, ALONE), (9, LOST)], "etcd-0"),
-    "equal": ([(7, ALONE), (7, ALONE)], "etcd-1"),
-    "none": ([(7, LOST)], ""),
+    "the first": ([(9, MemberCondition.ALONE), (7, MemberCondition.ALONE)], "etcd-0"),
+    "the second": ([(7, MemberCondition.ALONE), (9, MemberCondition.ALONE)], "etcd-1"),
+    "the best is lost": ([(7, MemberCondition.ALONE), (9, MemberCondition.LOST)], "etcd-0"),
+    "equal": ([(7, MemberCondition.ALONE), (7, MemberCondition.ALONE)], "etcd-1"),
+    "none": ([(7, MemberCondition.LOST)], ""),
 }
 
 
@@ -167,11 +235,14 @@ SURVIVORS: dict[str, tuple[list[tuple[int, str]], str]] = {
 def test_survivor(name: str) -> None:
     members, expected = SURVIVORS[name]
     voters = [
-        Voter(f"etcd-{number}", "k8s", state, revision=revision) for number, (revision, state) in enumerate(members)
+        Voter(f"etcd-{number}", "k8s", MemberCondition(state), revision=revision)
+        for number, (revision, state) in enumerate(members)
     ]
     survivor = choose_survivor(voters)
     assert (survivor.pod if survivor else "") == expected
 
 
 def test_names_of_lost_members() -> None:
-    assert find_lost(make_voters((LOST, ALONE, LOST, LEARNER))) == ["etcd-0", "etcd-2"]
+    assert find_lost(
+        make_voters((MemberCondition.LOST, MemberCondition.ALONE, MemberCondition.LOST, MemberCondition.LEARNER))
+    ) == ["etcd-0", "etcd-2"]
