@@ -21,7 +21,7 @@ from fault_matrix.kinds import SHORT
 from figures import RUNS, format_median, machine, warn_if_busy
 from helpers.etcd_clients import Writer, request
 from helpers.etcd_repairs import RISKS, lose_disk
-from helpers.load_balancers import ETCD, client_targets, get_endpoints_info
+from helpers.load_balancers import ETCD, client_targets, get_endpoints
 from helpers.playbooks import kubectl
 from helpers.waiting import poll
 
@@ -70,7 +70,7 @@ def measure(playbook: Callable[[], float]) -> Figures:
 
     ``playbook`` runs a playbook, and returns the seconds that are to be reported.
     """
-    addresses = ",".join(client_targets(get_endpoints_info(testbed.LAB)).values())
+    addresses = ",".join(client_targets(get_endpoints(testbed.LAB)).values())
     with Writer(addresses, "bench/", lab=testbed.LAB) as writer:
         seconds = playbook()
     return Figures(seconds, writer.get_longest_gap(), len(writer.find_lost(addresses)))
@@ -97,7 +97,7 @@ def measure_repair(inventory: Path, _number: int) -> Figures:
 
 def repair_until_it_votes(inventory: Path) -> float:
     """Run ``repair``, and return the seconds until the broken member of etcd votes again under a new ID."""
-    address = client_targets(get_endpoints_info(testbed.LAB))[SURVIVOR]
+    address = client_targets(get_endpoints(testbed.LAB))[SURVIVOR]
     former = find_voter(address)
     return run_until(lambda: find_voter(address) not in ("", former), "repair", inventory)
 
@@ -137,7 +137,7 @@ def measure_restore(inventory: Path, _number: int) -> Figures:
     Afterwards the lost clusters return, and their members are repaired.
     """
     renew_survivors()
-    targets = client_targets(get_endpoints_info(testbed.LAB))
+    targets = client_targets(get_endpoints(testbed.LAB))
     # The restored etcd continues with one of the two surviving members, and the other member joins later.
     addresses = ",".join(targets[name] for name in (SURVIVOR, SECOND_SURVIVOR))
     with Writer(addresses, "bench/", lab=testbed.LAB) as writer:

@@ -2,7 +2,6 @@
 requires_ansible: ">=2.19.0"
 action_groups:
   kubeblocks:
-    - client_certificates
     - cluster_role_replica
     - cluster_takeover
     - context_health_info
@@ -10,14 +9,13 @@ action_groups:
     - context_mark
     - crd_bundle
     - database_backup
+    - database_endpoints
     - database_keepers
     - database_leader
     - database_members_info
     - database_metrics
     - database_repair
     - database_restore
-    - deleted_clusters
-    - endpoints_info
     - etcd_certificates
     - etcd_cluster
     - etcd_services

@@ -268,25 +268,6 @@ requirements:
   - kubernetes >= 35 (Python package)
 """
 
-    CLIENT_CERTIFICATES = r"""
-options:
-  namespace:
-    description: Namespace of the Cluster.
-    type: str
-    required: true
-  name:
-    description: Name of the Cluster.
-    type: str
-    required: true
-  component:
-    description: Name of the component. By default C(etcd) or C(postgresql).
-    type: str
-  directory:
-    description: Where the files are written. It must exist.
-    type: path
-    required: true
-"""
-
     CLUSTER_ROLE_REPLICA = r"""
 options:
   context:
@@ -651,6 +632,70 @@ options:
     default: 3600
 """
 
+    DATABASE_ENDPOINTS = r"""
+options:
+  namespace:
+    description: Namespace of the Cluster.
+    type: str
+    required: true
+  name:
+    description: Name of the Cluster.
+    type: str
+    required: true
+  component:
+    description: Name of the component. By default C(etcd) or C(postgresql).
+    type: str
+  request_timeout:
+    description: Seconds for one request to an API server. C(0) means 3
+      to 10, by task. A dead cluster delays playbooks several times as long.
+      If the task does not set it, it is the variable C(kubeblocks_request_timeout).
+    type: float
+    default: 5.0
+  replicas:
+    description: Expected number of voting members.
+    type: int
+    default: 3
+  in_cluster:
+    description: Whether to create short-lived Pods in clusters without
+      a member (V(always)), or to use only running members (V(members)).
+      Check mode creates no Pods.
+    type: str
+    choices: [always, members]
+    default: always
+  probe_image:
+    description: Image of the short-lived Pods. It needs Bash.
+    type: str
+    default: ""
+  render:
+    description: Formats to render for clients. If the task does not set
+      it, it is the variable C(endpoints_render).
+    type: list
+    elements: str
+    choices: [env, haproxy]
+    default: []
+  vantage:
+    description: 'Vantage from which an address must be reachable: C(host)
+      or a context. Empty for any. If the task does not set it, it is the
+      variable C(endpoints_vantage).'
+    type: str
+    default: ""
+  directory:
+    description: Where the files for clients are written. It is created
+      if it is missing.
+    type: path
+  bind:
+    description: Address on which the proxy listens, as host:port. If the
+      task does not set it, it is the variable C(endpoints_bind).
+    type: str
+    default: 127.0.0.1:2379
+  deadline:
+    description: Seconds for finding the addresses, and again for testing
+      them. Increase it for remote clusters, or if Pods start slowly. If
+      the task does not set it, it is the variable C(endpoints_deadline).
+    type: float
+    default: 10.0
+"""
+
     DATABASE_KEEPERS = r"""
 options:
   context:
@@ -955,102 +1000,6 @@ options:
     default: 3600
 """
 
-    DELETED_CLUSTERS = r"""
-options:
-  namespace:
-    description: Namespace of the Cluster.
-    type: str
-    required: true
-  name:
-    description: Name of the Cluster.
-    type: str
-    required: true
-  component:
-    description: Name of the component. By default C(etcd) or C(postgresql).
-    type: str
-  context:
-    description: Name of the context in the kubeconfig. If the task does
-      not set it, context and kubeconfig are those of its host in the group
-      C(control_plane) or C(data_plane). With O(contexts), the module fails
-      if a context leads to another cluster than the control plane has recorded.
-    type: str
-    required: true
-  kubeconfig:
-    description: Path of the kubeconfig file. Without it, E(KUBECONFIG)
-      or C(~/.kube/config) is used.
-    type: path
-  kept:
-    description: PostgreSQLs that this run would create again, as namespace/name.
-      What they have left shows that the name was in use.
-    type: list
-    elements: str
-    default: []
-"""
-
-    ENDPOINTS_INFO = r"""
-options:
-  namespace:
-    description: Namespace of the Cluster.
-    type: str
-    required: true
-  name:
-    description: Name of the Cluster.
-    type: str
-    required: true
-  component:
-    description: Name of the component. By default C(etcd) or C(postgresql).
-    type: str
-  request_timeout:
-    description: Seconds for one request to an API server. C(0) means 3
-      to 10, by task. A dead cluster delays playbooks several times as long.
-      If the task does not set it, it is the variable C(kubeblocks_request_timeout).
-    type: float
-    default: 5.0
-  replicas:
-    description: Expected number of voting members.
-    type: int
-    default: 3
-  in_cluster:
-    description: Whether to create short-lived Pods in clusters without
-      a member (V(always)), or to use only running members (V(members)).
-      Check mode creates no Pods.
-    type: str
-    choices: [always, members]
-    default: always
-  probe_image:
-    description: Image of the short-lived Pods. It needs Bash.
-    type: str
-    default: ""
-  render:
-    description: Formats to render for clients. If the task does not set
-      it, it is the variable C(endpoints_render).
-    type: list
-    elements: str
-    choices: [env, haproxy]
-    default: []
-  vantage:
-    description: 'Vantage from which an address must be reachable: C(host)
-      or a context. Empty for any. If the task does not set it, it is the
-      variable C(endpoints_vantage).'
-    type: str
-    default: ""
-  directory:
-    description: Where M(kubeblocks.multicluster.client_certificates) writes
-      its files. What is rendered names them.
-    type: path
-  bind:
-    description: Address on which the proxy listens, as host:port. If the
-      task does not set it, it is the variable C(endpoints_bind).
-    type: str
-    default: 127.0.0.1:2379
-  deadline:
-    description: Seconds for finding the addresses, and again for testing
-      them. Increase it for remote clusters, or if Pods start slowly. If
-      the task does not set it, it is the variable C(endpoints_deadline).
-    type: float
-    default: 10.0
-"""
-
     ETCD_CERTIFICATES = r"""
 options:
   namespace:
@@ -1226,6 +1175,12 @@ options:
       task does not set, its values win over the variables.
     type: dict
     default: {}
+  kept:
+    description: PostgreSQLs that this run would create again, as namespace/name.
+      What they have left shows that the name was in use.
+    type: list
+    elements: str
+    default: []
 """
 
     ETCD_SERVICES = r"""

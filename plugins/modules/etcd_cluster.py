@@ -13,6 +13,9 @@ author:
 description:
   - Creates or updates the KubeBlocks Cluster of an etcd whose members run in the contexts of O(placement), in that
     order.
+  - First deletes what deleted Clusters have left in the data planes, because a new Cluster with the same name would use
+    it. Deletes nothing of a Cluster that still has a Pod or a PersistentVolumeClaim in any data plane, and nothing at
+    all while a data plane is marked as unavailable.
   - Waits until the definition is Available, because otherwise the operator ignores the new Cluster permanently.
   - A new etcd gets its own configuration with a unique cluster token, in a ConfigMap. The ConfigMap is kept when the
     Cluster is deleted, because backups refer to it.
@@ -118,6 +121,9 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.tls 
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.update import update_version
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._execute import run_module
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._failover.deleted_clusters import (
+    clean_after_deletions,
+)
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._health.members import (
     MembersState,
     check_members,
@@ -139,16 +145,17 @@ _SETTINGS = ("heartbeat_interval", "election_timeout", "quota", "retention")
 def run(module: Module[EtcdSpec]) -> dict[str, Any]:
     """Create or update the Cluster of an etcd, and wait until its members work.
 
-    The steps are the role labels, the version, the Cluster, the certificates, the member list, the settings, the copies
-    of the Cluster in the data planes, and the check of the ports. The version comes before the Cluster, because
-    KubeBlocks would restart the members itself if the version were changed there. Without the option ``contexts``, only
-    the Cluster and the objects that it needs are written.
+    The steps are the remains of deleted Clusters, the role labels, the version, the Cluster, the certificates, the
+    member list, the settings, the copies of the Cluster in the data planes, and the check of the ports. The version
+    comes before the Cluster, because KubeBlocks would restart the members itself if the version were changed there.
+    Without the option ``contexts``, only the Cluster and the objects that it needs are written.
 
     Returns the joined results of the steps, as RETURN describes them. Raises ModuleError if a change is refused, or if
     the etcd does not work in time.
     """
     spec = module.spec
     key = spec.key
+    cleaned = clean_after_deletions(module) if spec.contexts else {"changed": False}
     require_features(module)
     require_requested_tls(module)
     sign = partial(create_certificates, module, list_tls_copies)
@@ -162,7 +169,8 @@ def run(module: Module[EtcdSpec]) -> dict[str, Any]:
     applied = join_results(_correct_role_labels(module, before), update_version(module), apply_cluster(module, sign))
     applied = join_results(update_certificates(module, list_tls_copies), applied)
     applied = _await_members(module, key, applied, before)
-    return join_results(applied, apply_settings(module), save_copies(module, module.spec), require_closed_ports(module))
+    settings = apply_settings(module)
+    return join_results(cleaned, applied, settings, save_copies(module, module.spec), require_closed_ports(module))
 
 
 def _correct_role_labels(module: Module[EtcdSpec], state: MembersState) -> dict[str, Any]:

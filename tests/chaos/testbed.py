@@ -20,7 +20,7 @@ from helpers.failover import (
     get_object,
     get_phase,
 )
-from helpers.load_balancers import ETCD, await_endpoints_info, client_targets
+from helpers.load_balancers import ETCD, await_endpoints, client_targets
 from helpers.playbooks import kubectl
 from helpers.waiting import poll
 from lab.settings import Lab
@@ -61,7 +61,7 @@ def open_testbed(lab: Lab, inventory: Path, variables: Mapping[str, Any]) -> Tes
     Also sets the annotation that days change to its original value, and waits until all Pods have that. Raises
     AssertionError if the lab does not get there.
     """
-    info = await_endpoints_info(lab, lambda result: result["problems"] == [])
+    info = await_endpoints(lab, lambda result: result["problems"] == [])
     contexts = {endpoint["member"]: endpoint["context"] for endpoint in info["endpoints"]}
     expected = ("Running", len(contexts), dict[str, Any]())
     state = wait_until_equal(lambda: (get_phase(lab, ETCD), count_ready_members(lab, ETCD), get_marks(lab)), expected)

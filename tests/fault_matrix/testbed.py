@@ -28,7 +28,7 @@ from fault_matrix.outcome import Outcome, parse_output
 from helpers import failover
 from helpers.etcd_clients import etcdctl
 from helpers.labs import make_lab
-from helpers.load_balancers import ETCD, LOAD_BALANCER_VARIABLES, client_targets, get_endpoints_info
+from helpers.load_balancers import ETCD, LOAD_BALANCER_VARIABLES, client_targets, get_endpoints
 from helpers.playbooks import (
     call_module,
     copy_inventory,
@@ -124,8 +124,8 @@ def get_verdicts(window: float) -> dict[str, str]:
 
 def get_intact_address() -> str:
     """Return the client address of the first etcd member, which is in the context that never has a fault."""
-    poll(lambda: "etcd-etcd-0" in client_targets(get_endpoints_info(LAB)), timeout=60)
-    return client_targets(get_endpoints_info(LAB))["etcd-etcd-0"]
+    poll(lambda: "etcd-etcd-0" in client_targets(get_endpoints(LAB)), timeout=60)
+    return client_targets(get_endpoints(LAB))["etcd-etcd-0"]
 
 
 def move_leader(context: str) -> str:
@@ -141,7 +141,7 @@ def move_leader(context: str) -> str:
         if leader != pod:
             # A member that has just been reconnected may not respond or not accept the leadership at first.
             with suppress(AssertionError):
-                leader = _request_leader(",".join(client_targets(get_endpoints_info(LAB)).values()), pod)
+                leader = _request_leader(",".join(client_targets(get_endpoints(LAB)).values()), pod)
         return leader == pod
 
     poll(is_leader, timeout=60)

@@ -22,7 +22,7 @@ from helpers.load_balancers import (
     DATA_PLANES,
     ETCD,
     PODS,
-    await_endpoints_info,
+    await_endpoints,
 )
 from helpers.playbooks import (
     kubectl,
@@ -62,7 +62,7 @@ def fail_back(lab: Lab) -> None:
     retry_unmark(lab)
     assert have_marks(lab) and get_marks(lab) == {} and list_stand_ins(lab) == ""
     wait_until(lambda: is_status_correct(lab, 0))
-    await_endpoints_info(lab, lambda result: {each["context"] for each in result["endpoints"]} == set(DATA_PLANES))
+    await_endpoints(lab, lambda result: {each["context"] for each in result["endpoints"]} == set(DATA_PLANES))
 
 
 def can_connect(lab: Lab, context: str, address: str) -> bool:

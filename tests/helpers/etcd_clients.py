@@ -15,10 +15,13 @@ from typing import Any
 
 import urllib3
 
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.database import Database
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.tls import CLIENT, PUBLISHED
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.tls import read_files
 from helpers.etcd_repairs import run_in_member
-from helpers.load_balancers import ETCD
+from helpers.kubeblocks import make_client
 from helpers.local_etcd import make_time_limits
-from helpers.playbooks import call_module, kubectl, make_contexts
+from helpers.playbooks import kubectl
 from helpers.waiting import wait_for
 from lab.build.programs import program
 from lab.settings import Lab
@@ -29,16 +32,13 @@ NAMESPACE = "etcd"
 def get_client_files(lab: Lab) -> tuple[str, str]:
     """Return the paths of two files for clients of the lab's etcd: the CA, and the certificate with its key.
 
-    The module client_certificates writes them into the lab's folder. They are only fetched once, because clusters fail
-    later in the tests.
+    They are written into the lab's folder. They are only fetched once, because clusters fail later in the tests.
     """
     paths = (lab.folder / "etcd-ca.pem", lab.folder / "etcd-client.pem")
     if not paths[1].exists():
-        written = call_module(
-            "client_certificates",
-            {"contexts": make_contexts(lab), **ETCD, "directory": str(lab.folder), "accept": ["tls.client=etcd/etcd"]},
-        )
-        assert written.get("files") == [*map(str, paths)], written
+        files = read_files(make_client(lab), Database(NAMESPACE, "etcd", "etcd"))
+        paths[0].write_text(files[PUBLISHED])
+        paths[1].write_text(files[CLIENT])
     return str(paths[0]), str(paths[1])
 
 

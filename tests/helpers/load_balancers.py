@@ -63,8 +63,8 @@ def get_pool(lab: Lab, context: str) -> str:
     return str(lab.node(context).pool)
 
 
-def get_endpoints_info(lab: Lab, **changed: Any) -> dict[str, Any]:
-    """Return the result of the module endpoints_info for the lab's etcd, with these options changed.
+def get_endpoints(lab: Lab, **changed: Any) -> dict[str, Any]:
+    """Return the result of the module database_endpoints for the lab's etcd, with these options changed.
 
     If a cluster does not respond, this takes the whole deadline.
     """
@@ -73,15 +73,15 @@ def get_endpoints_info(lab: Lab, **changed: Any) -> dict[str, Any]:
         **ETCD,
         "probe_image": "lab.invalid/apecloud/bash-busybox:1.37.0-musl-curl",
     }
-    return call_module("endpoints_info", options | {"request_timeout": 10.0, "deadline": 20.0} | changed)
+    return call_module("database_endpoints", options | {"request_timeout": 10.0, "deadline": 20.0} | changed)
 
 
-def await_endpoints_info(lab: Lab, condition: Callable[[dict[str, Any]], bool], **changed: Any) -> dict[str, Any]:
-    """Run endpoints_info until its result meets the condition, and return that result.
+def await_endpoints(lab: Lab, condition: Callable[[dict[str, Any]], bool], **changed: Any) -> dict[str, Any]:
+    """Run database_endpoints until its result meets the condition, and return that result.
 
     One run is not enough, because a member may respond late, or an election may be in progress.
     """
-    return wait_for(lambda: get_endpoints_info(lab, **changed), condition)
+    return wait_for(lambda: get_endpoints(lab, **changed), condition)
 
 
 def check_status_report(
@@ -99,7 +99,7 @@ def check_status_report(
 
 
 def client_targets(result: dict[str, Any], kind: str = "load_balancer") -> dict[str, str]:
-    """Return each member's client address of this kind as ``HOST:PORT``, from a result of endpoints_info."""
+    """Return each member's client address of this kind as ``HOST:PORT``, from a result of database_endpoints."""
     return {
         endpoint["member"]: f"{address['host']}:{address['port']}"
         for endpoint in result["endpoints"]

@@ -205,7 +205,7 @@ def test_address_of_a_node_that_is_a_command(lab: Lab, state: str) -> None:
         status = {"hostIP": address, "containerStatuses": [{"name": "etcd", "state": {state: {}}}]}
         make_client(lab, "k8s-1").patch(f"{path}/status", {"status": status})
         options = {"contexts": make_contexts(lab), "namespace": NAMESPACE, "name": state, "request_timeout": 30}
-        return str(call_module("endpoints_info", {**options, "deadline": 60}, check=True)["endpoints"])
+        return str(call_module("database_endpoints", {**options, "deadline": 60}, check=True)["endpoints"])
 
     assert "127.0.0.9" in list_addresses("127.0.0.9")
     assert "127.0.0.9" not in list_addresses("127.0.0.9\n{ id; } #")

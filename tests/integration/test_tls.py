@@ -15,6 +15,10 @@ from cryptography.hazmat.primitives import hashes, serialization
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._context_names import RECORD_CONFIG_MAP
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._contexts import Contexts
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._execute import execute
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._failover.deleted_clusters import (
+    clean_after_deletions,
+)
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._failover.returning import reconnect
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.certificates import read_names
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.cluster_info import read_cluster_identity
@@ -31,6 +35,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresq
     render,
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.setup import DEFINITION, Setup
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.etcd import EtcdSpec
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.failover import FailoverSpec
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.shared import SharedSpec
 from helpers.certificates import find_ca_risks, make_ca_secret, read_secret
@@ -231,7 +236,9 @@ def test_copies_of_secrets_outlive_a_deleted_postgresql(lab: Lab) -> None:
     record = make_record("kb-system", {database.key: setup})
     control.apply(object_path(record), record)
     access = {"context": "control", "kubeconfig": str(lab.kubeconfig), "contexts": make_contexts(lab)}
-    result = call_module("deleted_clusters", {**access, "namespace": NAMESPACE, "name": "etcd"})
+    result = execute(
+        clean_after_deletions, Module(to_spec(EtcdSpec, {**access, "namespace": NAMESPACE, "name": "etcd"}))
+    )
     assert result["changed"] and not result.get("failed"), result
     for context, suffix in (("control", "ca"), ("k8s-1", "passwords")):
         assert f"deleted-{suffix}" not in list_secrets(lab, context)
@@ -300,7 +307,9 @@ def test_files_for_clients(lab: Lab, etcd: Etcd, tmp_path: Path) -> None:
     etcd.change_ca()
     options = {"contexts": make_contexts(lab), **etcd.names}
     (tmp_path / "etcd-client.pem").touch(0o644)
-    results = run_in_both_ways(lab, "client_certificates", {**options, "directory": str(tmp_path)})
+    results = run_in_both_ways(
+        lab, "database_endpoints", {**options, "directory": str(tmp_path), "in_cluster": "members"}
+    )
     results += run_in_both_ways(lab, "etcd_certificates", {**options, **etcd.access})
     assert [each["changed"] for each in results] == [True, False, False, False] and "PRIVATE" not in json.dumps(results)
     written = {path.name: (path.stat().st_mode & 0o777, path.read_text()) for path in tmp_path.iterdir()}

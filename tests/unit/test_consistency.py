@@ -93,10 +93,10 @@ def test_authentication_options_are_those_of_kubernetes_core() -> None:
 def test_modules_that_write_have_what_the_check_of_identity_needs(name: str) -> None:
     """Check that each module that writes has the options with which a cluster's identity is checked.
 
-    ``client_certificates`` is exempt because it only writes files. The other two exempt modules also work without a
+    ``database_endpoints`` is exempt because it only writes files. The other two exempt modules also work without a
     control plane, and check for themselves what they write to. tests/integration/test_identity.py tries the others.
     """
-    is_exempt = name.endswith("_info") or name in ("client_certificates", "database_backup", "uninstall")
+    is_exempt = name.endswith("_info") or name in ("database_endpoints", "database_backup", "uninstall")
     assert is_exempt or issubclass(list_specs()[name], OneContextSpec)
 
 

@@ -132,7 +132,7 @@ class MembersSpec(DatabaseSpec):
 
 @dataclass(frozen=True, kw_only=True)
 class EndpointsSpec(DatabaseSpec):
-    """Hold the options of the module ``endpoints_info``."""
+    """Hold the options of the module ``database_endpoints``."""
 
     replicas: int = option("Expected number of voting members.", default=3)
     in_cluster: str = option(
@@ -152,7 +152,7 @@ class EndpointsSpec(DatabaseSpec):
         names_contexts=True,
     )
     directory: str | None = option(
-        "Where M(kubeblocks.multicluster.client_certificates) writes its files. What is rendered names them.",
+        "Where the files for clients are written. It is created if it is missing.",
         default=None,
         is_path=True,
     )
@@ -166,13 +166,6 @@ class EndpointsSpec(DatabaseSpec):
         default=10.0,
         variable="endpoints_deadline",
     )
-
-
-@dataclass(frozen=True, kw_only=True)
-class ClientCertificatesSpec(DatabaseSpec):
-    """Hold the options of the module ``client_certificates``."""
-
-    directory: str = option("Where the files are written. It must exist.", is_path=True)
 
 
 @dataclass(frozen=True, kw_only=True)

@@ -139,6 +139,11 @@ class EtcdSpec(DeclaredSpec):
         default={},
     )
     component: str = "etcd"  # no option
+    kept: list[str] = option(
+        "PostgreSQLs that this run would create again, as namespace/name. What they have left shows that the name "
+        "was in use.",
+        default=[],
+    )
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -180,17 +185,6 @@ class ServicesSpec(OneContextSpec, DatabaseSpec):
 @dataclass(frozen=True, kw_only=True)
 class CertificatesSpec(ClusterSpec):
     """Hold the options of the module ``etcd_certificates``."""
-
-
-@dataclass(frozen=True, kw_only=True)
-class DeletedClustersSpec(ClusterSpec):
-    """Hold the options of the module ``deleted_clusters``."""
-
-    kept: list[str] = option(
-        "PostgreSQLs that this run would create again, as namespace/name. What they have left shows that the name "
-        "was in use.",
-        default=[],
-    )
 
 
 @dataclass(frozen=True, kw_only=True)

@@ -1,7 +1,4 @@
 ---
-__endpoints_files:
-  env: "{{ endpoints_result.engine }}.env"
-  haproxy: haproxy.cfg
 # PostgreSQL has only one format.
 __endpoints_formats: "{{ endpoints_render | kubeblocks.multicluster.as_list }}"
 __endpoints_render: >-

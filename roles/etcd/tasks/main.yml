@@ -10,29 +10,17 @@
   when: etcd_take_over
   tags: [etcd]
 
-- name: Delete what deleted Clusters have left in the data planes
-  kubeblocks.multicluster.deleted_clusters:
-    namespace: "{{ item.namespace }}"
-    name: "{{ item.name }}"
-    kept: "{{ __common_databases | selectattr('etcd', 'defined') | map(attribute='key') }}"
-    credentials_secret: "{{ __common_secret | combine({'namespace': item.namespace}) if kubeblocks_credentials_secret else omit }}"
-  loop: "{{ __common_chosen_etcds }}"
-  loop_control:
-    label: "{{ item.key }}"
-  register: __etcd_cleaned
-  ignore_errors: "{{ __common_goes_on }}"
-  tags: [etcd]
-
 - name: Create or update each etcd, and wait until it works
   kubeblocks.multicluster.etcd_cluster:
     namespace: "{{ item.namespace }}"
     name: "{{ item.name }}"
     entry: "{{ item }}"
+    kept: "{{ __common_databases | selectattr('etcd', 'defined') | map(attribute='key') }}"
     peer_exposure: "{{ kubeblocks_network }}"
     peer_clouds: "{{ kubeblocks_clouds }}"
     credentials_secret: "{{ __common_secret | combine({'namespace': item.namespace}) if kubeblocks_credentials_secret else omit }}"
     probe_image: "{{ kubeblocks_bash_image }}"
-  loop: "{{ __common_chosen_etcds | rejectattr('key', 'in', __common_failed_etcds) }}"
+  loop: "{{ __common_chosen_etcds }}"
   loop_control:
     label: "{{ item.key }}"
   register: etcd_result

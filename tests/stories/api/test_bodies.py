@@ -77,9 +77,8 @@ def make_options(lab: Lab, crds: str = "") -> dict[str, dict[str, Any]]:
         "etcd_services": {**data, "contexts": make_contexts(lab), **CLUSTER, "exposure": "node_port"},
         "metallb_configuration": {**data, "addresses": ["192.0.2.8/29"]},
         **make_mesh_options(lab),
-        "endpoints_info": {"contexts": make_contexts(lab), **CLUSTER, "operator_namespace": "two", **LONG},
+        "database_endpoints": {"contexts": make_contexts(lab), **CLUSTER, "operator_namespace": "two", **LONG},
         "database_members_info": {"contexts": make_contexts(lab), **CLUSTER},
-        "deleted_clusters": {**control, "contexts": make_contexts(lab), **CLUSTER},
         "status_info": {"contexts": make_contexts(lab), **CLUSTER, "request_timeout": 30.0},
     }
 
@@ -117,7 +116,6 @@ WRITERS = (
 # Other tests compare what these modules write, because they need MetalLB or Pods, or write new keys in each run.
 TESTED_ELSEWHERE = {
     "metallb_configuration": "tests/stories/load_balancers/test_2_metallb.py",
-    "client_certificates": "tests/integration/test_tls.py",
     "etcd_certificates": "tests/integration/test_tls.py",
     "mesh_certificates": "tests/integration/test_mesh_certificates.py",
     "mesh_connectivity": "tests/stories/mesh/test_2_connectivity.py",

@@ -29,7 +29,7 @@ from helpers.failover import (
 )
 from helpers.labs import inject_faults, without_program
 from helpers.load_balancers import (
-    await_endpoints_info,
+    await_endpoints,
     client_targets,
 )
 from helpers.playbooks import (
@@ -48,7 +48,7 @@ def write_continuously(lab: Lab, prefix: str) -> Iterator[Writer]:
 
     Fails if no more writes are acknowledged after the block, or if an acknowledged write is lost.
     """
-    targets = client_targets(await_endpoints_info(lab, lambda result: "etcd-etcd-0" in client_targets(result)))
+    targets = client_targets(await_endpoints(lab, lambda result: "etcd-etcd-0" in client_targets(result)))
     with Writer(targets["etcd-etcd-0"], prefix, pause=0.25, lab=lab) as writer:
         wait_until(lambda: len(writer.acknowledged) > 10)
         yield writer
@@ -129,7 +129,7 @@ def test_record_of_the_mark(lab: Lab) -> None:
 
 @pytest.mark.usefixtures("marked")
 def test_endpoints_omit_dead_context(lab: Lab) -> None:
-    await_endpoints_info(lab, lambda result: {each["context"] for each in result["endpoints"]} == {"k8s-1", OTHER})
+    await_endpoints(lab, lambda result: {each["context"] for each in result["endpoints"]} == {"k8s-1", OTHER})
 
 
 @pytest.mark.usefixtures("marked")

@@ -18,7 +18,7 @@ import yaml
 from helpers.etcd_clients import Writer, get_services
 from helpers.failover import SHORT_WINDOW, get_object, have_marks, retry_until_unmarked, retry_while_uncertain
 from helpers.labs import StartLab, inject_faults, make_lab, shorten_restart_pauses
-from helpers.load_balancers import DATA_PLANES, PODS, await_endpoints_info, client_targets
+from helpers.load_balancers import DATA_PLANES, PODS, await_endpoints, client_targets
 from helpers.playbooks import PATIENT, ROOT, PlaybookResult, kubectl, run_playbook
 from helpers.uninstall import await_same_objects, list_before_site, list_everything
 from helpers.waiting import wait_for, wait_until
@@ -113,12 +113,12 @@ def check_second_run(lab: Lab, example: dict[str, Any]) -> None:
 
 @contextmanager
 def writing(lab: Lab, example: dict[str, Any]) -> Iterator[Writer]:
-    """Write to the etcd during the block through the addresses from endpoints_info, and yield the Writer.
+    """Write to the etcd during the block through the addresses from database_endpoints, and yield the Writer.
 
     Fails if an acknowledged write is lost. Prints the longest time without writes.
     """
     kind = example["endpoints_client_exposure"]
-    found = await_endpoints_info(lab, lambda result: sorted(client_targets(result, kind)) == PODS)
+    found = await_endpoints(lab, lambda result: sorted(client_targets(result, kind)) == PODS)
     targets = ",".join(client_targets(found, kind).values())
     with Writer(targets, "guide") as writer:
         await_write(writer)

@@ -21,7 +21,7 @@ from helpers.load_balancers import (
     ETCD,
     METALLB,
     PODS,
-    await_endpoints_info,
+    await_endpoints,
     client_targets,
     is_in_pool,
     run_with_load_balancers,
@@ -44,7 +44,7 @@ def test_peer_urls_are_load_balancer_addresses(lab: Lab) -> None:
 
 
 def test_writes_through_each_client_address(lab: Lab) -> None:
-    targets = client_targets(await_endpoints_info(lab, lambda result: sorted(client_targets(result)) == PODS))
+    targets = client_targets(await_endpoints(lab, lambda result: sorted(client_targets(result)) == PODS))
     for member, target in targets.items():
         etcdctl(target, "put", f"through/{member}", target, lab=lab)
     for target in targets.values():
@@ -68,7 +68,7 @@ def test_endpoints_are_reachable_from_all_vantages(lab: Lab) -> None:
         has_tls = all(address["protocol"].startswith("tls, 7") for address in addresses)  # hundreds of days left
         return result["problems"] == [] and None not in times and leaders == 1 and has_tls
 
-    result = await_endpoints_info(lab, is_complete)
+    result = await_endpoints(lab, is_complete)
     assert {vantage: entry["method"] for vantage, entry in result["vantages"].items()} == {
         "host": "host",
         "control": "probe",
@@ -130,7 +130,7 @@ def test_client_exposure_can_be_changed_without_affecting_members(lab: Lab, inve
     assert node_ports.code == 0, node_ports.output
     # The certificate gets the addresses of the nodes, in a task for the first host.
     assert node_ports.changed == {"control": 0, "k8s-1": 2, "k8s-2": 1, "k8s-3": 1}
-    result = await_endpoints_info(lab, lambda result: sorted(client_targets(result, "node_port")) == PODS)
+    result = await_endpoints(lab, lambda result: sorted(client_targets(result, "node_port")) == PODS)
     targets = client_targets(result, "node_port")
     assert {target.partition(":")[0] for target in targets.values()} == {
         lab.node(context).address for context in DATA_PLANES
@@ -154,7 +154,7 @@ def test_network_shows_no_key(lab: Lab) -> None:
 
     The addresses of these peers were only known after their first certificate had been issued.
     """
-    targets = client_targets(await_endpoints_info(lab, lambda result: result["problems"] == []))
+    targets = client_targets(await_endpoints(lab, lambda result: result["problems"] == []))
     with capturing_lab(lab, "planted-key", "planted-in-the-open") as capture:
         for host, _colon, port in (target.rpartition(":") for target in targets.values()):
             with socket.create_connection((host, int(port)), 10) as plain:
@@ -204,26 +204,26 @@ def proxy(lab: Lab, inventory: Path, tmp_path: Path) -> Iterator[str]:
 
 
 def list_unreachable(result: dict[str, Any]) -> list[str]:
-    """Return the contexts of the members that were not reached, from a result of endpoints_info."""
+    """Return the contexts of the members that were not reached, from a result of database_endpoints."""
     return [endpoint["context"] for endpoint in result["endpoints"] if not endpoint["reached"]]
 
 
 def test_writes_through_haproxy_while_the_leader_is_disconnected(
     lab: Lab, proxy: str, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    result = await_endpoints_info(lab, lambda result: any(endpoint["leader"] for endpoint in result["endpoints"]))
+    result = await_endpoints(lab, lambda result: any(endpoint["leader"] for endpoint in result["endpoints"]))
     leader = next(endpoint["context"] for endpoint in result["endpoints"] if endpoint["leader"])
     with Writer(proxy, "write-check/", lab=lab) as writer:
         wait_until(lambda: len(writer.acknowledged) > 20)
         with inject_faults(lab, faults.Fault(leader, "partition")):
             before = len(writer.acknowledged)
             wait_until(lambda: len(writer.acknowledged) > before + 40)
-            result = await_endpoints_info(
+            result = await_endpoints(
                 lab, lambda result: list_unreachable(result) == [leader] and result["endpoints"][0]["leader"]
             )
             assert any(problem.startswith(f"{leader} etcd-etcd-") for problem in result["problems"])
             assert result["vantages"][leader]["method"] == "no_answer"
-        await_endpoints_info(lab, lambda result: result["problems"] == [])
+        await_endpoints(lab, lambda result: result["problems"] == [])
         before = len(writer.acknowledged)
         wait_until(lambda: len(writer.acknowledged) > before + 20)
     assert writer.find_lost(proxy) == []

@@ -25,7 +25,7 @@ from helpers.load_balancers import (
     LOAD_BALANCER_VARIABLES,
     METALLB,
     PODS,
-    await_endpoints_info,
+    await_endpoints,
     client_targets,
     get_pool,
 )
@@ -137,7 +137,7 @@ def test_exhausted_pool_is_reported(lab: Lab) -> None:
         release.start()
         update_services(lab, context, messages)
         release.join()
-    await_endpoints_info(lab, lambda result: bool(client_targets(result).get("etcd-etcd-1")))
+    await_endpoints(lab, lambda result: bool(client_targets(result).get("etcd-etcd-1")))
 
 
 def count_unrelated_services(lab: Lab, context: str) -> int:
@@ -300,12 +300,12 @@ def test_changed_address_is_reported(lab: Lab) -> None:
             f"k8s-2 etcd-etcd-1: its address has changed. The other members know it as {old}, but its Service has "
             f"{new}."
         )
-        await_endpoints_info(lab, lambda result: any(problem.startswith(expected) for problem in result["problems"]))
+        await_endpoints(lab, lambda result: any(problem.startswith(expected) for problem in result["problems"]))
     finally:
         kubectl(lab, "k8s-2", *annotate, f"metallb.io/loadBalancerIPs={old}")
         wait_until(lambda: get_ingress() == make_ingress(old))
         kubectl(lab, "k8s-2", "annotate", "service", "-n", "etcd", PODS[1], "metallb.io/loadBalancerIPs-")
-    await_endpoints_info(lab, lambda result: result["problems"] == [])
+    await_endpoints(lab, lambda result: result["problems"] == [])
 
 
 def list_free_addresses(lab: Lab, context: str) -> list[str]:

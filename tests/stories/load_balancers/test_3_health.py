@@ -18,7 +18,7 @@ import pytest
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._health import sample as _sample
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.parallel import query_all
 from helpers.labs import inject_faults
-from helpers.load_balancers import DATA_PLANES, await_endpoints_info, list_zombies
+from helpers.load_balancers import DATA_PLANES, await_endpoints, list_zombies
 from helpers.playbooks import AuditLog, call_module, make_contexts
 from helpers.waiting import wait_for, wait_until
 from lab import faults
@@ -47,12 +47,12 @@ VERDICTS = {
 
 @pytest.fixture(autouse=True)
 def await_recovery(lab: Lab) -> Iterator[None]:
-    """Wait after each test until endpoints_info reports no problem.
+    """Wait after each test until database_endpoints reports no problem.
 
     After a fault is healed, the addresses need some time until they are reachable again.
     """
     yield
-    await_endpoints_info(lab, lambda result: result["problems"] == [])
+    await_endpoints(lab, lambda result: result["problems"] == [])
 
 
 def check_health(lab: Lab, *, check: bool = False, log: Log = print, **changed: Any) -> dict[str, Any]:

@@ -8,7 +8,7 @@ from typing import Any
 
 from helpers.etcd_clients import exec_etcdctl, get_services
 from helpers.failover import mark_in_operator
-from helpers.load_balancers import DATA_PLANES, PODS, await_endpoints_info
+from helpers.load_balancers import DATA_PLANES, PODS, await_endpoints
 from helpers.playbooks import SITE, run_playbook
 from helpers.waiting import wait_until
 from lab.settings import Lab
@@ -49,18 +49,18 @@ def is_any_member_healthy(lab: Lab, context: str, pod: str) -> bool:
 
 def test_endpoints_omit_marked_context(lab: Lab) -> None:
     with mark_in_operator(lab, "k8s-3"):
-        result = await_endpoints_info(
+        result = await_endpoints(
             lab, lambda result: list_contexts(result) == ["k8s-1", "k8s-2"], in_cluster="members", render=["env"]
         )
     assert result["left_out"] == ["k8s-3"]
     assert "k8s-3: skipped, because it is marked as unavailable" in result["problems"]
     assert PODS[2] not in result["rendered"]["env"]
     assert PODS[1] in result["rendered"]["env"]
-    unmarked = await_endpoints_info(lab, lambda result: result["problems"] == [], in_cluster="members")
+    unmarked = await_endpoints(lab, lambda result: result["problems"] == [], in_cluster="members")
     assert unmarked["left_out"] == []
     assert list_contexts(unmarked) == DATA_PLANES
 
 
 def list_contexts(result: dict[str, Any]) -> list[str]:
-    """Return the sorted contexts of the members in a result of endpoints_info."""
+    """Return the sorted contexts of the members in a result of database_endpoints."""
     return sorted(endpoint["context"] for endpoint in result["endpoints"])

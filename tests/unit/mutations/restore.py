@@ -47,7 +47,11 @@ MUTATIONS: Mutations = {
     ],
     (*_LOSS, "test_members_of_another_etcd"): [
         ("and member.cluster_id != survivor.cluster_id", "", None),
-        ("if survivor is None or any(member.state == MemberCondition.QUORUM for member in members):", "if survivor is None:", None),
+        (
+            "if survivor is None or any(member.state == MemberCondition.QUORUM for member in members):",
+            "if survivor is None:",
+            None,
+        ),
     ],
     (*_LOSS, "test_names_of_lost_members"): [
         ("if voter.state == MemberCondition.LOST)", ")", None),

@@ -8,6 +8,7 @@ from typing import Any
 
 import pytest
 
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._failover.rules import unmark
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._failover.rules.mark import (
     RISKS,
     WEAK_EVIDENCE,
@@ -36,7 +37,6 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._health.ru
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.context_record import (
     ContextIdentity,
 )
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._failover.rules import unmark
 
 B, C = "k8s-2", "k8s-3"
 RECORDED = {"uid": "uid of k8s-2", "server": "https://k8s-2:6443", "ca_hash": "CA of k8s-2"}

@@ -5,8 +5,8 @@
 from __future__ import annotations
 
 DOCUMENTATION = r"""
-module: endpoints_info
-short_description: Find the addresses of the members of an etcd
+module: database_endpoints
+short_description: Find the addresses of a database, and write the files for its clients
 version_added: 0.1.0
 author:
   - The kubeblocks.multicluster authors (@kubeblocks)
@@ -17,17 +17,23 @@ description:
   - Members in contexts that are disabled in the operator are left out. The leader comes first, then the members that
     are reachable.
   - A cluster that does not respond is reported, and does not delay the others.
-  - Optionally renders configuration for clients.
+  - Optionally renders configuration for clients. It changes nothing, unless O(directory) is set.
+  - With O(directory), writes that configuration there, and the CA to C(ENGINE-ca.pem). While the CA is changed, this
+    file has both.
+  - For an etcd, it also writes a certificate and its key to C(etcd-client.pem). If a PostgreSQL uses this etcd, its
+    clients control that too, so the file is only written with V(tls.client=NAMESPACE/NAME) in O(accept).
+  - Only their owner can read the files for TLS, and no key is returned. They stay as they are while the control plane
+    does not respond.
 extends_documentation_fragment:
-  - kubeblocks.multicluster._options.endpoints_info
+  - kubeblocks.multicluster._options.database_endpoints
   - kubeblocks.multicluster._options
   - kubeblocks.multicluster._attributes
-  - kubeblocks.multicluster._attributes.info
+  - kubeblocks.multicluster._attributes.writes
 """
 
 EXAMPLES = r"""
 - name: Find the addresses of an etcd
-  kubeblocks.multicluster.endpoints_info:
+  kubeblocks.multicluster.database_endpoints:
     contexts: "{{ hostvars | kubeblocks.multicluster.contexts(groups) }}"
     namespace: etcd
     name: etcd
@@ -74,6 +80,11 @@ rendered:
   description: Format to text.
   returned: success
   type: dict
+files:
+  description: The paths of the files for clients.
+  returned: with O(directory)
+  type: list
+  elements: str
 table:
   description: The result as a table, line by line.
   returned: success
@@ -85,6 +96,7 @@ from collections.abc import Mapping, Sequence
 from typing import Any
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._contexts import Contexts
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._endpoints.files import write_client_files
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._endpoints.reach import (
     get_probe_reason,
     get_protocol,
@@ -187,7 +199,10 @@ def run(module: Module[EndpointsSpec]) -> dict[str, Any]:
     unanswered = [name for name in late if data_planes[name]["error"] or not is_reached]
     if engine.shown_format and endpoints:
         module.display(*engine.formats[engine.shown_format](endpoints, make_render_settings(spec)).splitlines())
-    return result | {"rendered": render_formats(engine, spec, endpoints, result, unanswered)}
+    result["rendered"] = render_formats(engine, spec, endpoints, result, unanswered)
+    if spec.directory:
+        result |= write_client_files(module, spec.directory, engine, result["rendered"])
+    return result
 
 
 def _query_clusters(contexts: Contexts, spec: EndpointsSpec) -> ClusterFacts:
