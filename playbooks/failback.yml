@@ -6,8 +6,8 @@
     __mesh: "{{ hostvars | kubeblocks.multicluster.contexts(groups) | selectattr('mesh', 'defined') | list }}"
     __required_hosts: "{{ groups.control_plane + (groups.data_plane if __mesh | length > 0 else []) }}"
 
-# Returned members must catch up before they can be unmarked. In a mesh they need their connections for that, so they are
-# reconnected first.
+# Returned members must catch up before they can be unmarked. In a mesh they need their connections for that, so they
+# are reconnected first.
 - name: Reconnect clusters that have returned to the mesh
   hosts: control_plane
   connection: local
@@ -32,7 +32,8 @@
   pre_tasks:
     - name: Skip clusters that are up to date
       ansible.builtin.meta: end_host
-      when: inventory_hostname not in hostvars[groups.control_plane | first].failover_peers_result.outdated | default([])
+      when: >-
+        inventory_hostname not in hostvars[groups.control_plane | first].failover_peers_result.outdated | default([])
       tags: [always]
   roles:
     - role: kubeblocks.multicluster.cluster_mesh

@@ -32,10 +32,13 @@
   vars:
     ansible_become: false # another user has another kubeconfig
     __hosts: "{{ (groups.control_plane + groups.data_plane) | map('extract', hostvars) }}"
-    __results: "{{ [control_plane_images] + __hosts | map(attribute='cluster_mesh_images') + __hosts | map(attribute='load_balancer_images') }}"
+    __results: >-
+      {{ [control_plane_images] + __hosts | map(attribute='cluster_mesh_images')
+      + __hosts | map(attribute='load_balancer_images') }}
     __rendered: "{{ __results | selectattr('images', 'defined') }}"
     __images: "{{ __rendered | map(attribute='images') | flatten + postgresql_images + metrics_images + __others }}"
-    __others: "{{ [kubeblocks_probe_image, kubeblocks_bash_image, kubeblocks_python_image] + __common_of_version.images }}"
+    __others: >-
+      {{ [kubeblocks_probe_image, kubeblocks_bash_image, kubeblocks_python_image] + __common_of_version.images }}
   tasks:
     - name: Render the operator and the etcd addon
       ansible.builtin.import_role:

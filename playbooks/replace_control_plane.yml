@@ -1,5 +1,6 @@
 ---
-# For a control plane that is gone for good. The databases in the data planes go on, and belong to the new one afterwards.
+# For a control plane that is gone for good. The databases in the data planes go on, and belong to the new one
+# afterwards.
 - name: Check --limit
   ansible.builtin.import_playbook: common/require_hosts.yml
   vars:

@@ -1,5 +1,6 @@
 ---
-# Installs everything, in order. Safe to run at any time: a second run changes nothing, and an interrupted run is continued.
+# Installs everything, in order. Safe to run at any time: a second run changes nothing, and an interrupted run is
+# continued.
 - name: Check before anything is written
   ansible.builtin.import_playbook: preflight.yml
   vars:
@@ -25,15 +26,16 @@
     - name: Stop if new data planes need a complete run
       ansible.builtin.fail:
         msg: >-
-          Nothing was written, because the operator does not use {{ __new_data_planes | join(', ') }} yet. Run site once without --limit,
-          --tags and --skip-tags.
+          Nothing was written, because the operator does not use {{ __new_data_planes | join(', ') }} yet. Run site once
+          without --limit, --tags and --skip-tags.
       vars:
         __roles: [data_plane, control_plane]
         __new_data_planes: "{{ preflight_result.preflight_report.new_data_planes }}"
         __excluded_hosts: "{{ (groups.control_plane + groups.data_plane) | difference(ansible_play_hosts_all) }}"
         __excluded_roles: >-
           {{ __roles | intersect(ansible_skip_tags)
-             + (__roles | difference(ansible_run_tags) if (__roles + ['etcd', 'endpoints', 'postgresql']) | intersect(ansible_run_tags) else []) }}
+             + (__roles | difference(ansible_run_tags) if (__roles + ['etcd', 'endpoints', 'postgresql'])
+             | intersect(ansible_run_tags) else []) }}
       when:
         - __new_data_planes | length > 0
         - __excluded_hosts | length + __excluded_roles | length > 0
@@ -42,7 +44,9 @@
 
     - name: Group the contexts by availability
       ansible.builtin.group_by:
-        key: "kubeblocks_{{ 'unavailable' if inventory_hostname in preflight_result.preflight_report.marked else 'available' }}"
+        key: >-
+          kubeblocks_{{ 'unavailable' if inventory_hostname in preflight_result.preflight_report.marked
+                        else 'available' }}
       changed_when: false
       tags: [always]
 

@@ -114,5 +114,5 @@ def format_argument_specs(role: str) -> str:
             text += "    options: *options\n"
             continue
         text += "    options: &options\n" if len(written) > 1 else "    options:\n"
-        text += textwrap.indent(format_yaml(describe_variables(role), width=90), 6 * " ")
+        text += textwrap.indent(format_yaml(describe_variables(role), width=80), 6 * " ")
     return text

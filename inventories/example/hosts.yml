@@ -12,10 +12,10 @@ data_plane:
       # cluster_mesh_pod_cidrs: [10.2.0.0/16]
     k8s-2:
       # kubeblocks_context: kubernetes-admin@kubernetes   # name of the context, if it is not the host's name
-      # kubeblocks_name: second             # name in KubeBlocks, if it is not the host's name. It cannot be changed later
+      # kubeblocks_name: second             # its lasting name in KubeBlocks, if not that of the host
       # failure_domain: north               # if several contexts can fail together
       # load_balancer_addresses: [192.0.2.8-192.0.2.15]   # installs MetalLB with these addresses
-      # kubeblocks_server: https://10.1.2.3:6443   # address for Pods of the control plane, if not that of the kubeconfig
+      # kubeblocks_server: https://10.1.2.3:6443   # its address for the operator, if not that of the kubeconfig
     k8s-3:
     # own:                                   # the control plane's own cluster, under another context name
     #   kubeblocks_control_plane_is_data_plane: true

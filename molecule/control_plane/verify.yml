@@ -19,12 +19,15 @@
     - name: Check that the operator and its data protection are ready, and have the contexts of all data planes
       ansible.builtin.assert:
         that:
-          - verify_deployments.resources | map(attribute='metadata.name') | sort == ["kubeblocks", "kubeblocks-dataprotection"]
+          - verify_deployments.resources | map(attribute='metadata.name')
+            | sort == ["kubeblocks", "kubeblocks-dataprotection"]
           - verify_deployments.resources | map(attribute='status.readyReplicas', default=0) | list == [1, 1]
           - verify_deployments.resources | map(attribute='status.updatedReplicas', default=0) | list == [1, 1]
           - arguments | select("eq", "--multi-cluster-contexts=" ~ groups["data_plane"] | join(",")) | length == 2
       vars:
-        arguments: "{{ verify_deployments.resources | map(attribute='spec.template.spec.containers') | flatten | map(attribute='args') | flatten }}"
+        arguments: >-
+          {{ verify_deployments.resources | map(attribute='spec.template.spec.containers') | flatten
+          | map(attribute='args') | flatten }}
 
     # They have 10 MB, for which Ansible would need a minute.
     - name: Read the names of the established CRDs
@@ -35,7 +38,8 @@
           - --context={{ inventory_hostname }}
           - get
           - customresourcedefinitions
-          - --output=jsonpath={range .items[*]}{.metadata.name}={.status.conditions[?(@.type=="Established")].status} {end}
+          - --output=jsonpath={range .items[*]}{.metadata.name}={.status.conditions[?(@.type=="Established")].status}
+            {end}
       register: verify_crds
       changed_when: false
 
@@ -64,7 +68,9 @@
 
     - name: Check that there is one kubeconfig, and one token for each data plane
       ansible.builtin.assert:
-        that: verify_secret.resources[0].data | sort == (["kubeconfig"] + groups["data_plane"] | map("regex_replace", "^", "token-")) | sort
+        that: >-
+          verify_secret.resources[0].data | sort == (["kubeconfig"]
+          + groups["data_plane"] | map("regex_replace", "^", "token-")) | sort
         quiet: true
 
     - name: Write them to files like those of the operator
@@ -91,7 +97,9 @@
           - variables.SERVICE_ACCOUNT == "kubeblocks-operator"
           - variables.NAMESPACE ~ "/" ~ variables.SECRET == "kb-system/kubeblocks-contexts"
       vars:
-        variables: "{{ verify_renewal.resources[0].spec.jobTemplate.spec.template.spec.containers[0].env | items2dict(key_name='name') }}"
+        variables: >-
+          {{ verify_renewal.resources[0].spec.jobTemplate.spec.template.spec.containers[0].env
+          | items2dict(key_name='name') }}
 
     - name: Create new tokens in another Secret
       kubeblocks.multicluster.operator_contexts:
@@ -161,7 +169,9 @@
           - replica.aggregationRule is not defined
           - verify_crds.resources | map(attribute='metadata.name') | select('search', 'kubeblocks[.]io$') | length == 0
       vars:
-        cluster: "{{ (lookup('ansible.builtin.file', kubeblocks_kubeconfig) | from_yaml).clusters | selectattr('name', 'eq', inventory_hostname) | first }}"
+        cluster: >-
+          {{ (lookup('ansible.builtin.file', kubeblocks_kubeconfig) | from_yaml).clusters
+          | selectattr('name', 'eq', inventory_hostname) | first }}
         ca: "{{ cluster.cluster['certificate-authority-data'] }}"
         replica: "{{ verify_role.resources[0] }}"
         original: "{{ hostvars[groups['control_plane'][0]].verify_role.resources[0] }}"

@@ -58,7 +58,8 @@
             resourceAttributes: "{{ item.attributes }}"
       loop:
         - {allowed: true, attributes: {verb: create, resource: pods, namespace: etcd}}
-        - {allowed: false, attributes: {verb: bind, group: rbac.authorization.k8s.io, resource: clusterroles, name: cluster-admin}}
+        - allowed: false
+          attributes: {verb: bind, group: rbac.authorization.k8s.io, resource: clusterroles, name: cluster-admin}
         - {allowed: false, attributes: {verb: delete, resource: nodes}}
         - {allowed: false, attributes: {verb: create, resource: pods, subresource: exec, namespace: etcd}}
       loop_control:

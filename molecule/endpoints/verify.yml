@@ -19,4 +19,6 @@
           - ports | map(attribute="reached") | map(attribute="control") | select("none") | length == 0
           - endpoints_result.rendered.env.count("https://") == 3
       vars:
-        ports: "{{ endpoints_result.endpoints | map(attribute='addresses') | flatten | selectattr('kind', 'eq', 'node_port') }}"
+        ports: >-
+          {{ endpoints_result.endpoints | map(attribute='addresses') | flatten
+          | selectattr('kind', 'eq', 'node_port') }}

@@ -18,7 +18,9 @@
           - operator_arguments | length == 2
           - operator_arguments | map("select", "search", "contexts-disabled=k8s-2$") | map("length") | unique == [1]
       vars:
-        operator_arguments: "{{ verify_operator.resources | map(attribute='spec.template.spec.containers') | map('first') | map(attribute='args') }}"
+        operator_arguments: >-
+          {{ verify_operator.resources | map(attribute='spec.template.spec.containers') | map('first')
+          | map(attribute='args') }}
 
     - name: Wait until the Cluster has the phase for unavailable members
       kubernetes.core.k8s_info:

@@ -35,4 +35,6 @@
           - (row is search("  leader  ")) == (status.header.member_id == status.leader)
       vars:
         status: "{{ (verify_status.stdout | from_json)[0].Status }}"
-        row: "{{ hostvars[groups['control_plane'][0]].report_result.table | select('match', inventory_hostname ~ ' ') | first }}"
+        row: >-
+          {{ hostvars[groups['control_plane'][0]].report_result.table | select('match', inventory_hostname ~ ' ')
+          | first }}

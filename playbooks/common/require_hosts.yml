@@ -11,8 +11,8 @@
     - name: Stop if --limit excludes a required host
       ansible.builtin.fail:
         msg: >-
-          Nothing was done, because --limit excludes {{ __excluded_hosts | sort | join(', ') }}. Run this playbook without --limit, or include
-          {{ 'it' if __excluded_hosts | length == 1 else 'them' }}.
+          Nothing was done, because --limit excludes {{ __excluded_hosts | sort | join(', ') }}. Run this playbook
+          without --limit, or include {{ 'it' if __excluded_hosts | length == 1 else 'them' }}.
       vars:
         __excluded_hosts: "{{ __required_hosts | default(groups.control_plane) | difference(ansible_play_hosts_all) }}"
       when: __excluded_hosts | length > 0

@@ -36,3 +36,11 @@ attributes:
     support: N/A
     details: It changes nothing.
 """
+
+    # For modules that are a step of a playbook.
+    INTERNAL = r"""
+options: {}
+notes:
+  - This module is internal. It is one step of a role of this collection, and its options and results can change in any
+    version. Use the playbook or the role.
+"""

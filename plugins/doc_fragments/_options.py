@@ -603,8 +603,8 @@ options:
       addressing_style:
         description: Where the name of the bucket is in the address of the
           store. Some stores only accept V(virtual), for example Alibaba
-          Cloud OSS. The default is V(path) with O(s3.endpoint_url), and
-          V(virtual) for AWS.
+          Cloud OSS. The default is V(path) with C(endpoint_url), and V(virtual)
+          for AWS.
         type: str
         choices: [path, virtual]
   keep:
@@ -977,8 +977,8 @@ options:
       addressing_style:
         description: Where the name of the bucket is in the address of the
           store. Some stores only accept V(virtual), for example Alibaba
-          Cloud OSS. The default is V(path) with O(s3.endpoint_url), and
-          V(virtual) for AWS.
+          Cloud OSS. The default is V(path) with C(endpoint_url), and V(virtual)
+          for AWS.
         type: str
         choices: [path, virtual]
   give_up:
@@ -2069,7 +2069,7 @@ options:
           addressing_style:
             description: Where the name of the bucket is in the address
               of the store. Some stores only accept V(virtual), for example
-              Alibaba Cloud OSS. The default is V(path) with O(s3.endpoint_url),
+              Alibaba Cloud OSS. The default is V(path) with C(endpoint_url),
               and V(virtual) for AWS.
             type: str
             choices: [path, virtual]

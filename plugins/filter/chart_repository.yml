@@ -5,7 +5,8 @@ DOCUMENTATION:
   version_added: 0.1.0
   description:
     - Returns the URL of the repository if the chart is given by name.
-    - Returns an empty string for a directory, an archive or a URL such as C(oci://registry/chart), which need no repository.
+    - Returns an empty string for a directory, an archive or a URL such as C(oci://registry/chart), which need no
+      repository.
   positional: chart
   options:
     _input:

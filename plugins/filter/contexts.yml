@@ -4,7 +4,8 @@ DOCUMENTATION:
   short_description: The contexts of the inventory
   version_added: 0.1.0
   description:
-    - Creates the list for the option O(kubeblocks.multicluster.preflight_info#module:contexts) and those of other modules.
+    - Creates the list for the option O(kubeblocks.multicluster.preflight_info#module:contexts) and those of other
+      modules.
     - Each inventory host is one context. Its name in the kubeconfig is the host's name, or the variable
       C(kubeblocks_context).
   positional: groups

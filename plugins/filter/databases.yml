@@ -8,8 +8,8 @@ DOCUMENTATION:
   options:
     _input:
       description:
-        - For C(etcd) and C(postgresql) a dictionary with the variables C(name), C(namespace) and C(clusters) of its role.
-          That of C(postgresql) also has C(etcd).
+        - For C(etcd) and C(postgresql) a dictionary with the variables C(name), C(namespace) and C(clusters) of its
+          role. That of C(postgresql) also has C(etcd).
       type: dict
       required: true
     with_users:
@@ -22,6 +22,8 @@ EXAMPLES: |
 
 RETURN:
   _value:
-    description: The entries, those of etcd first, with C(engine), C(namespace) and C(key). A PostgreSQL has the key of its C(etcd).
+    description: >-
+      The entries, those of etcd first, with C(engine), C(namespace) and C(key). A PostgreSQL has the key of its
+      C(etcd).
     type: list
     elements: dict

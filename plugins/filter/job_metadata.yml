@@ -4,7 +4,8 @@ DOCUMENTATION:
   short_description: Labels and annotations for the Pods of a Job
   version_added: 0.1.0
   description:
-    - Adds the labels and annotations that keep the sidecars of service meshes out of a Pod. With a sidecar, a Job would never end.
+    - Adds the labels and annotations that keep the sidecars of service meshes out of a Pod. With a sidecar, a Job would
+      never end.
   positional: labels, annotations
   options:
     _input:

@@ -20,7 +20,8 @@ DOCUMENTATION:
       elements: str
       required: true
     strict:
-      description: Whether a name in the inventory that is near a known one is a mistake too, and its values are checked.
+      description: >-
+        Whether a name in the inventory that is near a known one is a mistake too, and its values are checked.
       type: bool
       default: false
 

@@ -16,5 +16,6 @@ EXAMPLES: |
 
 RETURN:
   _value:
-    description: C(etcd_chart_version), C(etcd_definition), C(operator_values) for its chart, and C(images) that no chart names.
+    description: >-
+      C(etcd_chart_version), C(etcd_definition), C(operator_values) for its chart, and C(images) that no chart names.
     type: dict

@@ -4,7 +4,8 @@ DOCUMENTATION:
   short_description: Some settings of each database
   version_added: 0.1.0
   description:
-    - Each entry keeps its engine, its names and its etcd, and gets the settings of the defaults, with its own values where it has some.
+    - Each entry keeps its engine, its names and its etcd, and gets the settings of the defaults, with its own values
+      where it has some.
   positional: defaults
   options:
     _input:
@@ -18,7 +19,8 @@ DOCUMENTATION:
       required: true
 
 EXAMPLES: |
-  sizes: "{{ databases | kubeblocks.multicluster.with_defaults({'etcd': {'storage': '1Gi'}, 'postgresql': {'storage': '10Gi'}}) }}"
+  sizes: "{{ databases | kubeblocks.multicluster.with_defaults({'etcd': {'storage': '1Gi'}, 'postgresql': {'storage':
+    '10Gi'}}) }}"
 
 RETURN:
   _value:

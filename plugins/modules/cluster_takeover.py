@@ -17,11 +17,13 @@ description:
   - Databases without a copy are listed. They are taken over as soon as somebody has created their Cluster.
   - A copy is only used if at least two data planes, and more than half of those with members, have the same one,
     and if it is in O(namespace) or O(namespaces). Otherwise the message shows the copies, and the IDs to accept them.
-  - Fails if O(name) has members or volumes, but its Cluster cannot be created, because a new one would start other members.
+  - Fails if O(name) has members or volumes, but its Cluster cannot be created, because a new one would start other
+    members.
 extends_documentation_fragment:
   - kubeblocks.multicluster._options.cluster_takeover
   - kubeblocks.multicluster._options
   - kubeblocks.multicluster._attributes
+  - kubeblocks.multicluster._attributes.internal
   - kubeblocks.multicluster._attributes.writes
 """
 

@@ -38,8 +38,8 @@ identity:
   contains:
     context: {description: Name of the context in the kubeconfig., type: str, returned: always}
     kubeconfig:
-      description: Path of the kubeconfig. If several files are joined or have relative paths, this is a private copy for
-        kubernetes.core, which is deleted when ansible-playbook ends.
+      description: Path of the kubeconfig. If several files are joined or have relative paths, this is a private copy
+        for kubernetes.core, which is deleted when ansible-playbook ends.
       type: str
       returned: always
     environment:

@@ -30,6 +30,7 @@ extends_documentation_fragment:
   - kubeblocks.multicluster._options.context_mark
   - kubeblocks.multicluster._options
   - kubeblocks.multicluster._attributes
+  - kubeblocks.multicluster._attributes.internal
   - kubeblocks.multicluster._attributes.writes
 """
 

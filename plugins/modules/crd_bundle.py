@@ -19,6 +19,7 @@ extends_documentation_fragment:
   - kubeblocks.multicluster._options.crd_bundle
   - kubeblocks.multicluster._options
   - kubeblocks.multicluster._attributes
+  - kubeblocks.multicluster._attributes.internal
   - kubeblocks.multicluster._attributes.writes
 """
 

@@ -17,8 +17,8 @@ description:
   - Saves a snapshot in the Pod of one member, checks it there, and copies it to this host or to an S3 store. The Pod
     needs room for it in its volume.
   - Uses a member that has the latest writes, and not the leader if there is another.
-  - Each backup has a manifest with its checksum, revision, member and cluster ID. A snapshot without a complete manifest
-    is not a backup.
+  - Each backup has a manifest with its checksum, revision, member and cluster ID. A snapshot without a complete
+    manifest is not a backup.
   - Old backups are deleted after a new one is complete. Other files are never deleted.
   - Works without the control plane.
 extends_documentation_fragment:

@@ -57,8 +57,8 @@ endpoints:
   type: list
   elements: dict
 vantages:
-  description: "How each vantage was queried. C(method) (V(host), V(member), V(probe), V(no_answer) or V(not_checked)) and
-    C(reason)."
+  description: "How each vantage was queried. C(method) (V(host), V(member), V(probe), V(no_answer) or V(not_checked))
+    and C(reason)."
   returned: success
   type: dict
 commits:

@@ -13,8 +13,8 @@ author:
 description:
   - Runs a keeper for each database in each data plane that has a member of it. This is a small Deployment that saves
     the Pods of these members. It deletes a Pod that has ended, and creates a missing one if the operator does not.
-  - A keeper needs neither the control plane nor another data plane. It may create Pods in the namespace of its database,
-    and so it can read the Secrets there.
+  - A keeper needs neither the control plane nor another data plane. It may create Pods in the namespace of its
+    database, and so it can read the Secrets there.
   - Waits until each keeper has saved the present Pods.
   - Pauses the keepers for members that a restore has given up, and ends all other pauses.
   - Data planes that are marked as unavailable are skipped. No member is restarted.
@@ -22,6 +22,7 @@ extends_documentation_fragment:
   - kubeblocks.multicluster._options.database_keepers
   - kubeblocks.multicluster._options
   - kubeblocks.multicluster._attributes
+  - kubeblocks.multicluster._attributes.internal
   - kubeblocks.multicluster._attributes.writes
 """
 

@@ -12,13 +12,15 @@ author:
   - The kubeblocks.multicluster authors (@kubeblocks)
 description:
   - Runs an exporter beside each member of a PostgreSQL.
-  - Creates PodMonitors and a PrometheusRule in each data plane that has their CRDs, and returns the same as plain files.
+  - Creates PodMonitors and a PrometheusRule in each data plane that has their CRDs, and returns the same as plain
+    files.
   - Creates that PrometheusRule in the control plane too if it has the CRD, for the alert about the operator's tokens.
   - Data planes that are marked as unavailable are skipped. No member is restarted.
 extends_documentation_fragment:
   - kubeblocks.multicluster._options.database_metrics
   - kubeblocks.multicluster._options
   - kubeblocks.multicluster._attributes
+  - kubeblocks.multicluster._attributes.internal
   - kubeblocks.multicluster._attributes.writes
 """
 

@@ -12,8 +12,9 @@ author:
   - The kubeblocks.multicluster authors (@kubeblocks)
 description:
   - Finds the engine of the database from its Cluster.
-  - Of a PostgreSQL, it uses the reserves of full volumes, sets the passwords of the Secret again, and gives a broken member a
-    new Pod, a new copy of the data, or a new volume. Data is only deleted when both other members have all of it.
+  - Of a PostgreSQL, it uses the reserves of full volumes, sets the passwords of the Secret again, and gives a broken
+    member a new Pod, a new copy of the data, or a new volume. Data is only deleted when both other members have all of
+    it.
   - What follows describes etcd.
   - Repairs members that lost their disk, were removed from the member list, never started, have the data of another
     etcd, or have damaged data. KubeBlocks and etcd cannot do that.

@@ -14,13 +14,14 @@ description:
   - Finds the engine of the database from its Cluster.
   - If two members of a PostgreSQL are lost for good, the last one becomes the primary, if you accept that. What follows
     describes etcd.
-  - If most members of an etcd are lost, the others do not accept writes. This module continues with the one that has the
-    latest data. It becomes an etcd with a single member, and the playbook repair adds the others again.
+  - If most members of an etcd are lost, the others do not accept writes. This module continues with the one that has
+    the latest data. It becomes an etcd with a single member, and the playbook repair adds the others again.
   - This is refused while the members could still have a quorum, or could get one by themselves. It first waits for the
     lost members, unless you name them in O(give_up).
-  - With O(backup), a backup is restored into a new and empty etcd, which may have another name and run in other clusters.
-  - Nothing is deleted. The earlier data of each member is kept in its volume. The revision is increased by one billion, so
-    that clients that watch keys notice that they have to read again.
+  - With O(backup), a backup is restored into a new and empty etcd, which may have another name and run in other
+    clusters.
+  - Nothing is deleted. The earlier data of each member is kept in its volume. The revision is increased by one billion,
+    so that clients that watch keys notice that they have to read again.
   - An interrupted run is continued by the next one.
 extends_documentation_fragment:
   - kubeblocks.multicluster._options.database_restore

@@ -12,12 +12,14 @@ author:
   - The kubeblocks.multicluster authors (@kubeblocks)
 description:
   - Run it in the control plane, after M(kubeblocks.multicluster.etcd_services) has run in all data planes.
-  - If the certificate of the members lacks the address of a load balancer or node, they get a new one, without a restart.
+  - If the certificate of the members lacks the address of a load balancer or node, they get a new one, without a
+    restart.
   - Does nothing for an etcd without TLS.
 extends_documentation_fragment:
   - kubeblocks.multicluster._options.etcd_certificates
   - kubeblocks.multicluster._options
   - kubeblocks.multicluster._attributes
+  - kubeblocks.multicluster._attributes.internal
   - kubeblocks.multicluster._attributes.writes
 """
 

@@ -21,24 +21,26 @@ description:
     Cluster is deleted, because backups refer to it.
   - Refuses to change the placement or the number of members of an existing etcd, because that does not move, add or
     remove etcd members correctly across clusters.
-  - Refuses to create an etcd while one of O(contexts) has a volume or a copy of an earlier Cluster with this name, until
-    V(cluster.name_taken=ID) is accepted. The message has the ID.
+  - Refuses to create an etcd while one of O(contexts) has a volume or a copy of an earlier Cluster with this name,
+    until V(cluster.name_taken=ID) is accepted. The message has the ID.
   - With O(tls), makes a CA in the Secret C(NAME-ca) unless that exists, and the certificates. Renews them after a year,
     without a restart. If that Secret has another CA, changes to it when V(tls.new_ca=ID) is accepted.
   - Without O(contexts), only these objects are written. The other steps need the data planes.
   - For another O(version), creates the Pods again one after the other, the leader last. Refuses versions that the data
     does not allow. An interrupted update is continued.
   - Waits until the members form one etcd, and fails if they do not.
-  - Chooses heartbeat interval and election timeout by the round trips between the members, and sets quota and retention.
-    If something changes, the members restart one after the other.
-  - Before each restart all members must be healthy. None restarts while a context with members is marked as unavailable.
-  - Closes all ports of the members but those of etcd with a NetworkPolicy, and checks that from a temporary Pod. Fails if
-    KubeBlocks' agent may be open, until the id in the message is accepted.
+  - Chooses heartbeat interval and election timeout by the round trips between the members, and sets quota and
+    retention. If something changes, the members restart one after the other.
+  - Before each restart all members must be healthy. None restarts while a context with members is marked as
+    unavailable.
+  - Closes all ports of the members but those of etcd with a NetworkPolicy, and checks that from a temporary Pod. Fails
+    if KubeBlocks' agent may be open, until the id in the message is accepted.
   - Saves a copy of the Cluster in each data plane with members, for M(kubeblocks.multicluster.cluster_takeover).
 extends_documentation_fragment:
   - kubeblocks.multicluster._options.etcd_cluster
   - kubeblocks.multicluster._options
   - kubeblocks.multicluster._attributes
+  - kubeblocks.multicluster._attributes.internal
   - kubeblocks.multicluster._attributes.writes
 """
 

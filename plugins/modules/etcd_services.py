@@ -23,6 +23,7 @@ extends_documentation_fragment:
   - kubeblocks.multicluster._options.etcd_services
   - kubeblocks.multicluster._options
   - kubeblocks.multicluster._attributes
+  - kubeblocks.multicluster._attributes.internal
   - kubeblocks.multicluster._attributes.writes
 """
 

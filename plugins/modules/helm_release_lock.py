@@ -22,6 +22,7 @@ extends_documentation_fragment:
   - kubeblocks.multicluster._options.helm_release_lock
   - kubeblocks.multicluster._options
   - kubeblocks.multicluster._attributes
+  - kubeblocks.multicluster._attributes.internal
   - kubeblocks.multicluster._attributes.writes
 """
 
@@ -53,7 +54,8 @@ releases:
   returned: success
   type: dict
 marked_contexts:
-  description: Contexts that are marked as unavailable. Without those of an interrupted failover that did not change the operator.
+  description: >-
+    Contexts that are marked as unavailable. Without those of an interrupted failover that did not change the operator.
   returned: success
   type: list
   elements: str

@@ -11,10 +11,12 @@ version_added: 0.1.0
 author:
   - The kubeblocks.multicluster authors (@kubeblocks)
 description:
-  - Renders the charts with their values, and looks at all Pods that they make, also those of hooks. No cluster is contacted.
+  - Renders the charts with their values, and looks at all Pods that they make, also those of hooks. No cluster is
+    contacted.
 extends_documentation_fragment:
   - kubeblocks.multicluster._options.images_info
   - kubeblocks.multicluster._attributes
+  - kubeblocks.multicluster._attributes.internal
   - kubeblocks.multicluster._attributes.info
 """
 

@@ -11,13 +11,14 @@ version_added: 0.1.0
 author:
   - The kubeblocks.multicluster authors (@kubeblocks)
 description:
-  - Creates the operator's ServiceAccount in each data plane again, so that the lost control plane has no access any more
-    if it returns. Then removes the record that the data plane belongs to it.
+  - Creates the operator's ServiceAccount in each data plane again, so that the lost control plane has no access any
+    more if it returns. Then removes the record that the data plane belongs to it.
   - All data planes must respond. Otherwise nothing is changed.
 extends_documentation_fragment:
   - kubeblocks.multicluster._options.lost_control_plane
   - kubeblocks.multicluster._options
   - kubeblocks.multicluster._attributes
+  - kubeblocks.multicluster._attributes.internal
   - kubeblocks.multicluster._attributes.writes
 """
 

@@ -25,6 +25,7 @@ extends_documentation_fragment:
   - kubeblocks.multicluster._options.mesh_certificates
   - kubeblocks.multicluster._options
   - kubeblocks.multicluster._attributes
+  - kubeblocks.multicluster._attributes.internal
   - kubeblocks.multicluster._attributes.writes
 requirements:
   - cryptography (Python package)

@@ -25,6 +25,7 @@ extends_documentation_fragment:
   - kubeblocks.multicluster._options.mesh_connectivity
   - kubeblocks.multicluster._options
   - kubeblocks.multicluster._attributes
+  - kubeblocks.multicluster._attributes.internal
 attributes:
   check_mode:
     support: partial

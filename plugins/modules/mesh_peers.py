@@ -26,6 +26,7 @@ extends_documentation_fragment:
   - kubeblocks.multicluster._options.mesh_peers
   - kubeblocks.multicluster._options
   - kubeblocks.multicluster._attributes
+  - kubeblocks.multicluster._attributes.internal
   - kubeblocks.multicluster._attributes.writes
 """
 

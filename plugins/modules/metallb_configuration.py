@@ -25,6 +25,7 @@ extends_documentation_fragment:
   - kubeblocks.multicluster._options.metallb_configuration
   - kubeblocks.multicluster._options
   - kubeblocks.multicluster._attributes
+  - kubeblocks.multicluster._attributes.internal
   - kubeblocks.multicluster._attributes.writes
 """
 

@@ -17,6 +17,7 @@ extends_documentation_fragment:
   - kubeblocks.multicluster._options.object_drift_info
   - kubeblocks.multicluster._options
   - kubeblocks.multicluster._attributes
+  - kubeblocks.multicluster._attributes.internal
   - kubeblocks.multicluster._attributes.info
 """
 

@@ -13,8 +13,8 @@ author:
 description:
   - Stores the UID, address and CA hash of every context in a ConfigMap of the control plane, so that later runs notice
     if a context leads to another cluster.
-  - Also records which inventory host each context belongs to if its name in KubeBlocks is not the one in the kubeconfig.
-    So the name stays the same.
+  - Also records which inventory host each context belongs to if its name in KubeBlocks is not the one in the
+    kubeconfig. So the name stays the same.
   - A context that does not respond keeps its entry. A context without an entry must respond.
   - If the kubeconfig has another address than recorded, the recorded one is kept while it works from here.
   - Fails and records nothing if a context leads to another cluster than recorded.
@@ -30,6 +30,7 @@ extends_documentation_fragment:
   - kubeblocks.multicluster._options.operator_contexts
   - kubeblocks.multicluster._options
   - kubeblocks.multicluster._attributes
+  - kubeblocks.multicluster._attributes.internal
   - kubeblocks.multicluster._attributes.writes
 """
 
@@ -60,7 +61,8 @@ removed_contexts:
   type: list
   elements: str
 tokens:
-  description: "One entry for each data plane: C(context), C(renewed), C(reason), C(expires), C(granted_seconds), C(server)."
+  description: >-
+    One entry for each data plane: C(context), C(renewed), C(reason), C(expires), C(granted_seconds), C(server).
   returned: with O(state=present)
   type: list
   elements: dict

@@ -11,12 +11,13 @@ version_added: 0.1.0
 author:
   - The kubeblocks.multicluster authors (@kubeblocks)
 description:
-  - Creates three members with Patroni, of which two have each commit, and a proxy in each data plane. Waits until they work.
+  - Creates three members with Patroni, of which two have each commit, and a proxy in each data plane. Waits until they
+    work.
   - Before any member gets an image or parameters, an empty PostgreSQL is started with them in a temporary Pod.
   - Changes an existing one. Members that need it get new Pods one after the other, the primary last, and then the
     proxies. An interrupted run is continued.
-  - Larger volumes grow in place. If their StorageClass cannot do that, they are replaced after the risk that the message names
-    is accepted. So must be fewer days of backups, another store, and the drop of a database with tables.
+  - Larger volumes grow in place. If their StorageClass cannot do that, they are replaced after the risk that the
+    message names is accepted. So must be fewer days of backups, another store, and the drop of a database with tables.
   - Refuses another O(version), O(placement) or O(storage_class), and smaller volumes.
   - Makes O(users), O(databases) and O(slots) last. A restore leaves them as they were in the backup.
   - With O(backup), it does not create an empty database while the bucket has backups of that name.
@@ -24,6 +25,7 @@ extends_documentation_fragment:
   - kubeblocks.multicluster._options.postgresql_cluster
   - kubeblocks.multicluster._options
   - kubeblocks.multicluster._attributes
+  - kubeblocks.multicluster._attributes.internal
   - kubeblocks.multicluster._attributes.writes
 """
 

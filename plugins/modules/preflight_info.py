@@ -18,6 +18,7 @@ extends_documentation_fragment:
   - kubeblocks.multicluster._options.preflight_info
   - kubeblocks.multicluster._options
   - kubeblocks.multicluster._attributes
+  - kubeblocks.multicluster._attributes.internal
   - kubeblocks.multicluster._attributes.info
 """
 
@@ -33,8 +34,8 @@ preflight_report:
   description:
     - "The report as data. C(verdict), C(findings), C(contexts) with the facts of each, and C(vantages) with how each
       context was C(method) from inside (V(probe), V(member), V(no_answer) or V(not_checked)) and the result."
-    - "C(marked) has the hosts whose context is marked as unavailable, and C(new_data_planes) those that the operator does
-      not use yet."
+    - "C(marked) has the hosts whose context is marked as unavailable, and C(new_data_planes) those that the operator
+      does not use yet."
     - "C(reached) has the error for each data plane, empty if the control plane reached it. C(round_trips) has the
       milliseconds of each attempt. C(reason) has the reason if there is neither."
   returned: always

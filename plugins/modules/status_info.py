@@ -35,7 +35,8 @@ RETURN = r"""
 status_report:
   description:
     - The report as data. C(contexts) by name, and C(summary) and C(problems) in words.
-    - C(failures) is empty unless a database does not exist, cannot write or has not said whether it can, or no context responds.
+    - C(failures) is empty unless a database does not exist, cannot write or has not said whether it can, or no context
+      responds.
     - C(notes) has risks that somebody may have accepted, such as open ports.
   returned: success
   type: dict

@@ -11,13 +11,14 @@ version_added: 0.1.0
 author:
   - The kubeblocks.multicluster authors (@kubeblocks)
 description:
-  - A Cluster of KubeBlocks has one name of a StorageClass for all its members. This creates a class of that name with the
-    settings of one that the data plane has.
+  - A Cluster of KubeBlocks has one name of a StorageClass for all its members. This creates a class of that name with
+    the settings of one that the data plane has.
   - A copy is never the default class. It follows its original. Volumes that exist keep their settings.
 extends_documentation_fragment:
   - kubeblocks.multicluster._options.storage_class_copies
   - kubeblocks.multicluster._options
   - kubeblocks.multicluster._attributes
+  - kubeblocks.multicluster._attributes.internal
   - kubeblocks.multicluster._attributes.writes
 """
 

@@ -18,6 +18,7 @@ extends_documentation_fragment:
   - kubeblocks.multicluster._options.uninstall
   - kubeblocks.multicluster._options
   - kubeblocks.multicluster._attributes
+  - kubeblocks.multicluster._attributes.internal
   - kubeblocks.multicluster._attributes.writes
 """
 

@@ -167,3 +167,19 @@ def test_actions_use_run_and_spec_of_their_module(name: str) -> None:
     assert f"run_module({action.SPEC.__name__}, run)" in inspect.getsource(module.main)
     fragments = yaml.safe_load(module.DOCUMENTATION)["extends_documentation_fragment"]
     assert fragments[0] == f"kubeblocks.multicluster._options.{name}"
+
+
+@pytest.mark.parametrize("name", MODULES)
+def test_module_is_either_listed_for_users_or_says_that_it_is_internal(name: str) -> None:
+    section = (ROOT / "docs" / "reference" / "playbooks.md").read_text().partition("## Modules in your own tasks")[2]
+    documentation = importlib.import_module(f"{COLLECTION}.modules.{name}").DOCUMENTATION
+    assert (f"| `{name}` |" in section) != ("_attributes.internal" in documentation)
+
+
+def test_commands_are_only_made_where_a_test_runs_them() -> None:
+    """Check that no finding gets a command that the story ``advice`` does not know.
+
+    The refusals of failover and failback repeat the user's own command, which the story ``failover`` runs.
+    """
+    makers = {path.name for path in (ROOT / "plugins").rglob("*.py") if re.search(r"\bCommand\(", path.read_text())}
+    assert makers == {"commands.py", "next_command.py"}

@@ -7,7 +7,9 @@
       {{ mistake }}
       {% endfor %}
   vars:
-    __mistakes: "{{ hostvars | kubeblocks.multicluster.variable_mistakes(ansible_play_hosts_all, strict=__is_strict | default(false)) }}"
+    __mistakes: >-
+      {{ hostvars | kubeblocks.multicluster.variable_mistakes(ansible_play_hosts_all, strict=__is_strict
+      | default(false)) }}
   when: __mistakes | length > 0
   run_once: true
   tags: [always]

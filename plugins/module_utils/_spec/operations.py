@@ -24,7 +24,7 @@ class BucketSpec(Spec):
     )
     addressing_style: str | None = option(
         "Where the name of the bucket is in the address of the store. Some stores only accept V(virtual), for "
-        "example Alibaba Cloud OSS. The default is V(path) with O(s3.endpoint_url), and V(virtual) for AWS.",
+        "example Alibaba Cloud OSS. The default is V(path) with C(endpoint_url), and V(virtual) for AWS.",
         default=None,
         choices=("path", "virtual"),
     )

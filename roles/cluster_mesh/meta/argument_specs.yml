@@ -9,23 +9,24 @@ argument_specs:
     author: The kubeblocks.multicluster authors
     options: &options
       cluster_mesh_manage:
-        description: Whether to install Cilium. If false, an existing installation is only checked.
+        description: Whether to install Cilium. If false, an existing installation is only
+          checked.
         type: bool
         default: true
       cluster_mesh_id:
-        description: ID of this cluster in the mesh, from 1 to C(cluster_mesh_max_clusters). Set it
-          for each host. 0 if the cluster is not in a mesh. It is part of every Pod's identity and
-          cannot be changed later.
+        description: ID of this cluster in the mesh, from 1 to C(cluster_mesh_max_clusters).
+          Set it for each host. 0 if the cluster is not in a mesh. It is part of every Pod's
+          identity and cannot be changed later.
         type: int
         default: 0
       cluster_mesh_name:
-        description: Name of this cluster in the mesh, 1 to 32 lower-case letters, digits and C(-).
-          It cannot be changed later.
+        description: Name of this cluster in the mesh, 1 to 32 lower-case letters, digits
+          and C(-). It cannot be changed later.
         type: str
         default: INVENTORY_HOSTNAME
       cluster_mesh_pod_cidrs:
-        description: Pod CIDRs of this cluster. Set them for each host. They must not overlap with
-          those of other clusters. Later you can only append networks.
+        description: Pod CIDRs of this cluster. Set them for each host. They must not overlap
+          with those of other clusters. Later you can only append networks.
         type: list
         elements: str
         default: []
@@ -34,18 +35,18 @@ argument_specs:
         type: int
         default: 24
       cluster_mesh_version:
-        description: Version of Cilium and of its chart, from 1.17 to 1.20. Upgrade one minor version
-          at a time. Downgrades are not supported.
+        description: Version of Cilium and of its chart, from 1.17 to 1.20. Upgrade one
+          minor version at a time. Downgrades are not supported.
         type: str
         default: 1.20.5
       cluster_mesh_max_clusters:
-        description: Maximum number of clusters in the mesh, 255 or 511. It must be the same in all
-          clusters and cannot be changed later.
+        description: Maximum number of clusters in the mesh, 255 or 511. It must be the
+          same in all clusters and cannot be changed later.
         type: int
         default: 255
       cluster_mesh_routing_mode:
-        description: Whether traffic between nodes is tunnelled or routed natively. It must be the
-          same in all clusters.
+        description: Whether traffic between nodes is tunnelled or routed natively. It must
+          be the same in all clusters.
         type: str
         choices: [tunnel, native]
         default: tunnel
@@ -55,8 +56,8 @@ argument_specs:
         choices: [vxlan, geneve]
         default: vxlan
       cluster_mesh_tunnel_port:
-        description: UDP port of the tunnels. 0 for the default of the protocol, 8472 or 6081. It
-          must be the same in all clusters.
+        description: UDP port of the tunnels. 0 for the default of the protocol, 8472 or
+          6081. It must be the same in all clusters.
         type: int
         default: 0
       cluster_mesh_native_cidr:
@@ -68,12 +69,13 @@ argument_specs:
         type: bool
         default: false
       cluster_mesh_api_server:
-        description: Address of this cluster's API server that its nodes can reach without kube-proxy,
-          as C(host:port). Set it for each host.
+        description: Address of this cluster's API server that its nodes can reach without
+          kube-proxy, as C(host:port). Set it for each host.
         type: str
         default: ""
       cluster_mesh_service_type:
-        description: Type of the Service through which other clusters reach the mesh API of this one.
+        description: Type of the Service through which other clusters reach the mesh API
+          of this one.
         type: str
         choices: [NodePort, LoadBalancer]
         default: NodePort
@@ -82,14 +84,15 @@ argument_specs:
         type: int
         default: 32379
       cluster_mesh_endpoints:
-        description: Addresses, or a single host name, of the mesh API, if they are not the nodes'
-          addresses. Required with a load balancer, because the other clusters are configured before
-          it exists.
+        description: Addresses, or a single host name, of the mesh API, if they are not
+          the nodes' addresses. Required with a load balancer, because the other clusters
+          are configured before it exists.
         type: list
         elements: str
         default: []
       cluster_mesh_chart_repo:
-        description: Repository of the chart. Not used if the chart is a path, a URL or an OCI reference.
+        description: Repository of the chart. Not used if the chart is a path, a URL or
+          an OCI reference.
         type: str
         default: https://helm.cilium.io
       cluster_mesh_chart_ref:
@@ -97,13 +100,13 @@ argument_specs:
         type: str
         default: cilium
       cluster_mesh_values:
-        description: Additional Helm values. They override those of the role. Set them for each host
-          if clusters differ.
+        description: Additional Helm values. They override those of the role. Set them for
+          each host if clusters differ.
         type: dict
         default: {}
       cluster_mesh_connectivity_junit:
-        description: File for the results of the playbook mesh_connectivity, as JUnit XML. Empty to
-          write none.
+        description: File for the results of the playbook mesh_connectivity, as JUnit XML.
+          Empty to write none.
         type: path
         default: ""
       cluster_mesh_certificates:
@@ -113,8 +116,9 @@ argument_specs:
         choices: [certgen, managed]
         default: certgen
       cluster_mesh_cache_ttl:
-        description: Time after which the backends of an unreachable cluster are removed, from Cilium
-          1.19 on. With C(0s) they are kept, and requests to them fail while the cluster is dead.
+        description: Time after which the backends of an unreachable cluster are removed,
+          from Cilium 1.19 on. With C(0s) they are kept, and requests to them fail while
+          the cluster is dead.
         type: str
         default: 60s
       cluster_mesh_image_digests:
@@ -122,8 +126,8 @@ argument_specs:
         type: bool
         default: true
       cluster_mesh_hubble:
-        description: Whether to enable Hubble. Not available with managed certificates, because Cilium's
-          Job signs those of Hubble.
+        description: Whether to enable Hubble. Not available with managed certificates,
+          because Cilium's Job signs those of Hubble.
         type: bool
         default: true
   connectivity:

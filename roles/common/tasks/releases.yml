@@ -1,5 +1,6 @@
 ---
-# Installs __common_charts from __common_repository in __common_namespace, in their order. Their values may use __common_lock.
+# Installs __common_charts from __common_repository in __common_namespace, in their order. Their values may use
+# __common_lock.
 - name: Releases | Lock the Helm releases
   kubeblocks.multicluster.helm_release_lock:
     namespace: "{{ __common_namespace }}"

@@ -9,12 +9,15 @@ __common_namespaces: >-
 __common_pull_secret_names: "{{ kubeblocks_pull_secrets | kubeblocks.multicluster.as_list }}"
 # For charts. Without these settings, their own defaults stay. Each name becomes {name: NAME}.
 __common_pull_secrets: >-
-  {{ {'imagePullSecrets': dict(__common_pull_secret_names | zip(__common_pull_secret_names)) | dict2items(key_name='name', value_name='name')}
+  {{ {'imagePullSecrets': dict(__common_pull_secret_names | zip(__common_pull_secret_names))
+  | dict2items(key_name='name', value_name='name')}
      if kubeblocks_pull_secrets else {} }}
 __common_tolerations: "{{ {'tolerations': kubeblocks_tolerations} if kubeblocks_tolerations else {} }}"
-__common_operator_pod: "{{ __common_tolerations | combine({'image': __common_pull_secrets} if kubeblocks_pull_secrets else {}) }}"
+__common_operator_pod: >-
+  {{ __common_tolerations | combine({'image': __common_pull_secrets} if kubeblocks_pull_secrets else {}) }}
 __common_of_version: "{{ kubeblocks_version | kubeblocks.multicluster.version_defaults }}"
-__common_operator_values: "{{ __common_operator_pod | combine({'dataProtection': __common_operator_pod}, __common_of_version.operator_values) }}"
+__common_operator_values: >-
+  {{ __common_operator_pod | combine({'dataProtection': __common_operator_pod}, __common_of_version.operator_values) }}
 __common_declared:
   etcd:
     name: "{{ etcd_name | default('') }}"
@@ -31,7 +34,8 @@ __common_chosen: "{{ __common_databases | kubeblocks.multicluster.choose_databas
 __common_chosen_etcds: "{{ __common_chosen | selectattr('engine', 'eq', 'etcd') }}"
 # For a playbook that needs one. A role that is only for etcd sets __common_engines.
 __common_database: >-
-  {{ __common_databases | selectattr('engine', 'in', __common_engines if __common_engines is defined and not kubeblocks_database else ['etcd', 'postgresql'])
+  {{ __common_databases | selectattr('engine', 'in', __common_engines if __common_engines is defined
+  and not kubeblocks_database else ['etcd', 'postgresql'])
      | kubeblocks.multicluster.choose_database(kubeblocks_database) }}
 # Its namespace is that of an etcd.
 __common_secret:
@@ -40,7 +44,8 @@ __common_secret:
   namespace: "{{ __common_databases[0].namespace }}"
   name: "{{ kubeblocks_credentials_secret }}"
 __common_credentials_secret: >-
-  {{ __common_secret | combine({'namespace': __common_database.etcd | default(__common_database.key) | split('/') | first}) }}
+  {{ __common_secret | combine({'namespace': __common_database.etcd | default(__common_database.key) | split('/')
+  | first}) }}
 # In site, a database that fails does not stop the others.
 __common_goes_on: "{{ __site_reports_failures | default(false) and __common_chosen | length > 1 }}"
 __common_failed_etcds: >-

@@ -17,7 +17,8 @@ argument_specs:
         type: dict
         default: {}
       control_plane_lost:
-        description: The UID of a control plane that is gone for good. Only for the entry point C(replace).
+        description: The UID of a control plane that is gone for good. Only for the entry
+          point C(replace).
         type: str
         default: ""
       control_plane_token_seconds:

@@ -3,7 +3,9 @@
   kubeblocks.multicluster.images_info:
     charts: "{{ __control_plane_charts }}"
     repository: "{{ kubeblocks_chart_repo }}"
-    versions: "{{ __common_databases | selectattr('engine', 'eq', 'etcd') | map(attribute='version', default=etcd_version | default('')) }}"
+    versions: >-
+      {{ __common_databases | selectattr('engine', 'eq', 'etcd') | map(attribute='version', default=etcd_version
+      | default('')) }}
     helm_binary: "{{ kubeblocks_helm_binary or omit }}"
   vars:
     # These come from the clusters, and choose no image.

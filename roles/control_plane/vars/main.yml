@@ -15,8 +15,12 @@ __control_plane_marked: "{{ __control_plane_contexts | intersect(__common_lock.m
 __control_plane_annotations:
   kubeblocks.multicluster/kubeconfig-hash: "{{ __control_plane_credentials.kubeconfig_hash }}"
 # The operator's image and settings, for the CronJob that renews its tokens.
-__control_plane_image: "{{ __control_plane_default_image | combine(__common_pull_secrets, control_plane_values.image | default({}, true), recursive=true) }}"
-__control_plane_pod_metadata: "{{ 'kubeblocks-token-renewal' | kubeblocks.multicluster.job_metadata(kubeblocks_pod_labels, kubeblocks_pod_annotations) }}"
+__control_plane_image: >-
+  {{ __control_plane_default_image | combine(__common_pull_secrets, control_plane_values.image
+  | default({}, true), recursive=true) }}
+__control_plane_pod_metadata: >-
+  {{ 'kubeblocks-token-renewal'
+  | kubeblocks.multicluster.job_metadata(kubeblocks_pod_labels, kubeblocks_pod_annotations) }}
 __control_plane_default_image:
   registry: "{{ __common_docker }}"
   tag: "{{ kubeblocks_version }}"

@@ -8,8 +8,8 @@ argument_specs:
     author: The kubeblocks.multicluster authors
     options: &options
       data_plane_manage_access:
-        description: Whether to create the operator's ServiceAccount and its permissions. If false,
-          create them yourself.
+        description: Whether to create the operator's ServiceAccount and its permissions.
+          If false, create them yourself.
         type: bool
         default: true
   pod_role:

@@ -18,8 +18,8 @@ argument_specs:
         choices: [env, haproxy]
         default: []
       endpoints_vantage:
-        description: 'Vantage from which an address must be reachable: C(host) or a context. Empty
-          for any.'
+        description: 'Vantage from which an address must be reachable: C(host) or a context.
+          Empty for any.'
         type: str
         default: ""
       endpoints_bind:
@@ -27,13 +27,14 @@ argument_specs:
         type: str
         default: 127.0.0.1:2379
       endpoints_deadline:
-        description: Seconds for finding the addresses, and again for testing them. Increase it for
-          remote clusters, or if Pods start slowly.
+        description: Seconds for finding the addresses, and again for testing them. Increase
+          it for remote clusters, or if Pods start slowly.
         type: float
         default: 10.0
       endpoints_client_exposure:
-        description: How clients reach the members. C(node_port) uses a port on every node, C(load_balancer)
-          a load balancer for each member, C(mesh) global Services of a Cluster Mesh.
+        description: How clients reach the members. C(node_port) uses a port on every node,
+          C(load_balancer) a load balancer for each member, C(mesh) global Services of a
+          Cluster Mesh.
         type: str
         choices: [none, node_port, load_balancer, mesh]
         default: none

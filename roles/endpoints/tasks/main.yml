@@ -22,7 +22,9 @@
   loop: "{{ __common_chosen_etcds | rejectattr('key', 'in', __common_failed_etcds) }}"
   loop_control:
     label: "{{ item.key }}"
-  when: __common_contexts | map(attribute='clients.exposure', default='none') | intersect(['load_balancer', 'node_port']) | length > 0
+  when: >-
+    __common_contexts | map(attribute='clients.exposure', default='none') | intersect(['load_balancer', 'node_port'])
+    | length > 0
   run_once: true
   register: __endpoints_signed
   ignore_errors: "{{ __common_goes_on }}"

@@ -18,7 +18,8 @@
     kept: "{{ __common_databases | selectattr('etcd', 'defined') | map(attribute='key') }}"
     peer_exposure: "{{ kubeblocks_network }}"
     peer_clouds: "{{ kubeblocks_clouds }}"
-    credentials_secret: "{{ __common_secret | combine({'namespace': item.namespace}) if kubeblocks_credentials_secret else omit }}"
+    credentials_secret: >-
+      {{ __common_secret | combine({'namespace': item.namespace}) if kubeblocks_credentials_secret else omit }}
     probe_image: "{{ kubeblocks_bash_image }}"
   loop: "{{ __common_chosen_etcds }}"
   loop_control:

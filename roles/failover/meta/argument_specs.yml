@@ -9,14 +9,14 @@ argument_specs:
     author: The kubeblocks.multicluster authors
     options: &options
       failover_in_cluster:
-        description: Whether to use a temporary Pod in the control plane as another vantage, or only
-          running members.
+        description: Whether to use a temporary Pod in the control plane as another vantage,
+          or only running members.
         type: str
         choices: [always, members]
         default: always
       failover_window:
-        description: Seconds for which the verdicts must be stable, at least 10. If they change, up
-          to twice this time is used.
+        description: Seconds for which the verdicts must be stable, at least 10. If they
+          change, up to twice this time is used.
         type: float
         default: 60.0
       failover_samples:
@@ -24,13 +24,14 @@ argument_specs:
         type: int
         default: 5
       failover_names:
-        description: Contexts to mark or unmark. By default all dead ones, and in failback all marked
-          ones.
+        description: Contexts to mark or unmark. By default all dead ones, and in failback
+          all marked ones.
         type: list
         elements: str
         default: []
       failover_purpose:
-        description: Purpose of the mark. With C(maintenance), a running context can be marked.
+        description: Purpose of the mark. With C(maintenance), a running context can be
+          marked.
         type: str
         choices: [failure, maintenance]
         default: failure
@@ -39,8 +40,8 @@ argument_specs:
         type: str
         default: ""
       failover_orphans:
-        description: 'In failback, what to do with orphans: objects whose Cluster no longer exists
-          in the control plane.'
+        description: 'In failback, what to do with orphans: objects whose Cluster no longer
+          exists in the control plane.'
         type: str
         choices: [report, adopt, delete]
         default: report
@@ -50,13 +51,14 @@ argument_specs:
         elements: str
         default: []
       failover_method:
-        description: How the mark is written. C(helm) upgrades the release from its own record, C(patch)
-          patches both Deployments.
+        description: How the mark is written. C(helm) upgrades the release from its own
+          record, C(patch) patches both Deployments.
         type: str
         choices: [auto, helm, patch]
         default: auto
       failover_watch_timeout:
-        description: Seconds to wait until the operator works. After that, the previous state is restored.
+        description: Seconds to wait until the operator works. After that, the previous
+          state is restored.
         type: int
         default: 420
       failover_members_timeout:

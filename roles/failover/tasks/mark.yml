@@ -14,7 +14,9 @@
     state: "{{ __failover_state }}"
     simulate: "{{ __failover_simulate | default(false) }}"
     command: ansible-playbook {{ __common_inventories }}
-    databases: "{{ __common_chosen | map('dict2items') | map('selectattr', 'key', 'in', ['namespace', 'name']) | map('items2dict') }}"
+    databases: >-
+      {{ __common_chosen | map('dict2items') | map('selectattr', 'key', 'in', ['namespace', 'name'])
+      | map('items2dict') }}
     probe_image: "{{ kubeblocks_probe_image }}"
   register: failover_result
   # A later task stops the run. If this one failed, Ansible would print all samples and hide the table.
@@ -41,4 +43,5 @@
     __failover_assume_dead: >-
       {{ failover_result.newly_marked | default([]) | select('in', __failover_dead) }}
     __failover_dead: >-
-      {{ failover_result.verdicts | dict2items | selectattr('value.verdict', 'equalto', 'DEAD') | map(attribute='key') }}
+      {{ failover_result.verdicts | dict2items | selectattr('value.verdict', 'equalto', 'DEAD')
+      | map(attribute='key') }}

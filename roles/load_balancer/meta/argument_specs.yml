@@ -8,12 +8,13 @@ argument_specs:
     author: The kubeblocks.multicluster authors
     options: &options
       load_balancer_version:
-        description: Version of the chart and of MetalLB. Versions before 0.15.3 do not report whether
-          their configuration is valid.
+        description: Version of the chart and of MetalLB. Versions before 0.15.3 do not
+          report whether their configuration is valid.
         type: str
         default: 0.16.2
       load_balancer_chart_repo:
-        description: Repository of the chart. Not used if the chart is a path, a URL or an OCI reference.
+        description: Repository of the chart. Not used if the chart is a path, a URL or
+          an OCI reference.
         type: str
         default: https://metallb.github.io/metallb
       load_balancer_chart_ref:
@@ -25,13 +26,14 @@ argument_specs:
         type: dict
         default: {}
       load_balancer_class:
-        description: loadBalancerClass that MetalLB serves. Empty for Services without a class.
+        description: loadBalancerClass that MetalLB serves. Empty for Services without a
+          class.
         type: str
         default: ""
       load_balancer_addresses:
         description: Address ranges for this context's load balancers, each a CIDR or C(first-last).
-          Set it for each host. Ranges of different contexts must not overlap. Empty to install no
-          MetalLB.
+          Set it for each host. Ranges of different contexts must not overlap. Empty to
+          install no MetalLB.
         type: list
         elements: str
         default: []
@@ -50,8 +52,8 @@ argument_specs:
         elements: dict
         default: []
       load_balancer_bgp_advertisements:
-        description: BGP advertisements of the pool. See the option C(bgp_advertisements) of the module
-          C(metallb_configuration).
+        description: BGP advertisements of the pool. See the option C(bgp_advertisements)
+          of the module C(metallb_configuration).
         type: list
         elements: dict
         default: []

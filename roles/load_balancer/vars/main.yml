@@ -13,7 +13,8 @@ __load_balancer_values:
     logLevel: info
     image: {repository: "{{ __common_quay }}/metallb/speaker", tag: "v{{ load_balancer_version }}"}
     memberlist: {enabled: true}
-    # kubeadm gives control plane nodes a label that excludes them. Without other nodes, nobody would announce addresses.
+    # kubeadm gives control plane nodes a label that excludes them. Without other nodes, nobody would announce
+    # addresses.
     ignoreExcludeLB: true
     excludeInterfaces: {enabled: true}
     frr: {enabled: false}
@@ -36,4 +37,6 @@ __load_balancer_charts:
   - release: metallb
     ref: "{{ load_balancer_chart_ref }}"
     version: "{{ load_balancer_version }}"
-    values: "{{ __load_balancer_values | combine(__common_pull_secrets, __load_balancer_pods, load_balancer_values, recursive=true) }}"
+    values: >-
+      {{ __load_balancer_values | combine(__common_pull_secrets, __load_balancer_pods, load_balancer_values,
+      recursive=true) }}

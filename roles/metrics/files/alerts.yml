@@ -31,12 +31,14 @@
   expr: >-
     min by (kubeblocks_database, member) (
       kubeblocks_postgresql_member_working
-      or label_replace(haproxy_server_status{proxy="read", state="UP", kubeblocks_database!=""}, "member", "$1", "server", "(.+)")
+      or label_replace(haproxy_server_status{proxy="read", state="UP", kubeblocks_database!=""},
+        "member", "$1", "server", "(.+)")
     ) == 0
   for: 5m
   labels: {severity: warning}
   annotations:
-    summary: "{{ $labels.member }} does not work, so {{ $labels.kubeblocks_database }} cannot lose another cluster. Run status."
+    summary: >-
+      {{ $labels.member }} does not work, so {{ $labels.kubeblocks_database }} cannot lose another cluster. Run status.
 
 # Before 3.6, etcd does not say how many members it has, and three are assumed.
 - alert: EtcdLacksMember
@@ -69,15 +71,19 @@
   for: 5m
   labels: {severity: warning}
   annotations:
-    summary: "{{ $labels.pod }} of {{ $labels.kubeblocks_database }} has used {{ $value | humanizePercentage }} of its space."
+    summary: >-
+      {{ $labels.pod }} of {{ $labels.kubeblocks_database }} has used {{ $value | humanizePercentage }} of its space.
 
 - alert: PostgreSQLArchivingFails
   expr: >-
-    max by (kubeblocks_database, pod) (kubeblocks_postgresql_wal_waiting_seconds > 30 or kubeblocks_postgresql_archive_has_hole == 1)
+    max by (kubeblocks_database, pod)
+      (kubeblocks_postgresql_wal_waiting_seconds > 30 or kubeblocks_postgresql_archive_has_hole == 1)
   for: 5m
   labels: {severity: warning}
   annotations:
-    summary: "{{ $labels.pod }} of {{ $labels.kubeblocks_database }} does not archive its WAL, or the archive has a hole. Run status."
+    summary: >-
+      {{ $labels.pod }} of {{ $labels.kubeblocks_database }} does not archive its WAL,
+      or the archive has a hole. Run status.
 
 # The first backup of a new database may take a while.
 - alert: PostgreSQLBackupIsOld
@@ -92,7 +98,9 @@
   for: 5m
   labels: {severity: warning}
   annotations:
-    summary: "A certificate of {{ $labels.kubeblocks_database }} or its etcd expires in {{ $value | humanizeDuration }}. Run site."
+    summary: >-
+      A certificate of {{ $labels.kubeblocks_database }} or its etcd expires in
+      {{ $value | humanizeDuration }}. Run site.
 
 # site writes these times into the rules, because no program reports the certificates of etcd and of a mesh.
 - alert: CertificateIsNotRenewed
@@ -112,7 +120,8 @@
   for: 5m
   labels: {severity: warning}
   annotations:
-    summary: "The CronJob that renews the operator's tokens has not succeeded for {{ $value | humanizeDuration }}. Run status."
+    summary: >-
+      The CronJob that renews the operator's tokens has not succeeded for {{ $value | humanizeDuration }}. Run status.
 
 - alert: PatroniIsPaused
   expr: max by (kubeblocks_database) (patroni_is_paused{kubeblocks_database!=""}) == 1
@@ -126,7 +135,8 @@
   for: 5m
   labels: {severity: warning}
   annotations:
-    summary: "{{ $labels.pod }} does not reach etcd, so it cannot become the primary of {{ $labels.kubeblocks_database }}."
+    summary: >-
+      {{ $labels.pod }} does not reach etcd, so it cannot become the primary of {{ $labels.kubeblocks_database }}.
 
 # An exporter that does not run is no target. One is expected beside each guard.
 - alert: DatabaseMetricsAreMissing

@@ -2,7 +2,8 @@
 - name: Files | Stop if some Prometheus would get no alerts
   ansible.builtin.fail:
     msg: >-
-      {{ metrics_result.without_operator | join(', ') }}: cannot give Prometheus the alerts: the CRDs PodMonitor and PrometheusRule are missing.
+      {{ metrics_result.without_operator | join(', ') }}: cannot give Prometheus the alerts: the CRDs PodMonitor
+      and PrometheusRule are missing.
       Install the Prometheus Operator, or set metrics_directory to get plain files.
   when: metrics_result.without_operator | length > 0 and metrics_directory | length == 0
   tags: [metrics]

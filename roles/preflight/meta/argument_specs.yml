@@ -10,9 +10,9 @@ argument_specs:
     author: The kubeblocks.multicluster authors
     options:
       preflight_in_cluster:
-        description: Whether to check from inside the clusters too, from a temporary Pod in each or
-          a running member. V(when_changed), which the playbook C(site) uses, checks only if the operator's
-          kubeconfig would change.
+        description: Whether to check from inside the clusters too, from a temporary Pod
+          in each or a running member. V(when_changed), which the playbook C(site) uses,
+          checks only if the operator's kubeconfig would change.
         type: str
         choices: [always, when_changed, never]
         default: always

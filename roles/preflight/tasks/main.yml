@@ -1,7 +1,9 @@
 ---
 - name: Stop if the chosen database is not in the inventory
   ansible.builtin.fail:
-    msg: Nothing was written, because the inventory has no database {{ kubeblocks_database }}. Add it, or leave kubeblocks_database out.
+    msg: >-
+      Nothing was written, because the inventory has no database {{ kubeblocks_database }}. Add it,
+      or leave kubeblocks_database out.
   when: kubeblocks_database | length > 0 and not __common_chosen[0].engine
   run_once: true
   tags: [preflight, always]
@@ -32,7 +34,8 @@
 - name: Stop if a check failed
   ansible.builtin.fail:
     msg: >-
-      Nothing was written. Fix the findings above, then run again.{{ __preflight_others if __common_chosen | length > 2 else '' }}
+      Nothing was written. Fix the findings above, then run
+      again.{{ __preflight_others if __common_chosen | length > 2 else '' }}
   vars:
     __preflight_others: " If they are about one database, -e kubeblocks_database=NAME goes on with another."
   when: preflight_result.preflight_report.verdict == "fail"

@@ -9,12 +9,13 @@ argument_specs:
     author: The kubeblocks.multicluster authors
     options:
       repair_wait_timeout:
-        description: Seconds to wait for each step. A large database may need more until a new member
-          has caught up.
+        description: Seconds to wait for each step. A large database may need more until
+          a new member has caught up.
         type: int
         default: 900
       repair_marked:
-        description: Marked clusters that respond again, and whose members are repaired too.
+        description: Marked clusters that respond again, and whose members are repaired
+          too.
         type: list
         elements: str
         default: []
@@ -29,7 +30,7 @@ argument_specs:
         type: bool
         default: false
       repair_cluster_id:
-        description: If the members belong to several etcds, the cluster ID of the one to keep. The
-          data of the others is renamed, and stays in their volumes.
+        description: If the members belong to several etcds, the cluster ID of the one to
+          keep. The data of the others is renamed, and stays in their volumes.
         type: str
         default: ""

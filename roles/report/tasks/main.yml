@@ -22,7 +22,8 @@
       register: report_mesh
       when:
         - __common_has_mesh
-        - report_result.overview.clusters | selectattr('plane', 'eq', 'control') | selectattr('responds') | list | length > 0
+        - report_result.overview.clusters | selectattr('plane', 'eq', 'control') | selectattr('responds') | list
+          | length > 0
   always:
     # Also in check mode, because they change no cluster.
     - name: Write the status as a page and as JSON
@@ -67,7 +68,8 @@
 
 - name: Say where it is
   ansible.builtin.debug:
-    msg: "{{ (__report_page.msg ~ '. Set report_page.') if __report_page.msg | default('') else 'Print ' ~ report_page }}"
+    msg: >-
+      {{ (__report_page.msg ~ '. Set report_page.') if __report_page.msg | default('') else 'Print ' ~ report_page }}
   run_once: true
   when: __report_page is not skipped
   tags: [report]
@@ -88,9 +90,14 @@
   ansible.builtin.fail:
     msg: "site has not finished {{ __report_failed | join(', ') }}. The errors above say why."
   vars:
-    __report_opened: "{{ groups.data_plane | map('extract', hostvars, ['__endpoints_opened', 'results']) | select('defined') | flatten }}"
-    __report_signed: "{{ groups.data_plane | map('extract', hostvars, ['__endpoints_signed', 'results']) | select('defined') | flatten }}"
+    __report_opened: >-
+      {{ groups.data_plane | map('extract', hostvars, ['__endpoints_opened', 'results']) | select('defined')
+      | flatten }}
+    __report_signed: >-
+      {{ groups.data_plane | map('extract', hostvars, ['__endpoints_signed', 'results']) | select('defined')
+      | flatten }}
     __report_results: "{{ [__report_opened, __report_signed, postgresql_result.results | default([])] | flatten }}"
-    __report_failed: "{{ [__common_failed_etcds, __report_results | select('failed') | map(attribute='item.key')] | flatten | unique }}"
+    __report_failed: >-
+      {{ [__common_failed_etcds, __report_results | select('failed') | map(attribute='item.key')] | flatten | unique }}
   when: __report_failed | length > 0
   tags: [always]

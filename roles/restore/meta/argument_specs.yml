@@ -15,8 +15,8 @@ argument_specs:
         type: str
         default: ""
       restore_name:
-        description: Name of the new PostgreSQL. By default that of the old one, which must be gone
-          then.
+        description: Name of the new PostgreSQL. By default that of the old one, which must
+          be gone then.
         type: str
         default: ""
       restore_wait_timeout:
@@ -32,8 +32,8 @@ argument_specs:
         type: dict
         default: {}
       restore_give_up:
-        description: The lost members, by the names of their Pods, exactly. Writes that only they
-          have are lost. For a PostgreSQL, those that cannot start.
+        description: The lost members, by the names of their Pods, exactly. Writes that
+          only they have are lost. For a PostgreSQL, those that cannot start.
         type: list
         elements: str
         default: []

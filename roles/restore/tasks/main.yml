@@ -2,9 +2,11 @@
 - name: Stop if the options do not fit together
   ansible.builtin.fail:
     msg: >-
-      Nothing was done. restore_target_time and restore_name are only for a PostgreSQL of the inventory, and restore_give_up is not
-      for its backups.
-  when: (__restore_names_backup and restore_give_up | length > 0) if __restore_is_postgresql else (restore_target_time != '' or restore_name != '')
+      Nothing was done. restore_target_time and restore_name are only for a PostgreSQL of the inventory, and
+      restore_give_up is not for its backups.
+  when: >-
+    (__restore_names_backup and restore_give_up | length > 0) if __restore_is_postgresql
+    else (restore_target_time != '' or restore_name != '')
   tags: [restore]
 
 - name: Make a new PostgreSQL from its backups, or list their times
@@ -40,7 +42,8 @@
     name: "{{ __common_database.name }}"
     credentials_secret: "{{ __common_credentials_secret if kubeblocks_credentials_secret else omit }}"
   register: restore_result
-  when: not __restore_is_postgresql or (not __restore_names_backup and postgresql_result.results[0].exists | default(true))
+  when: >-
+    not __restore_is_postgresql or (not __restore_names_backup and postgresql_result.results[0].exists | default(true))
   tags: [restore]
 
 # When their clusters return, nobody must reach the old members there.

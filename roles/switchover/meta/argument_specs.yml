@@ -8,7 +8,8 @@ argument_specs:
     author: The kubeblocks.multicluster authors
     options:
       switchover_member:
-        description: Pod that should lead, for example C(etcd-etcd-0). By default one outside C(switchover_avoid).
+        description: Pod that should lead, for example C(etcd-etcd-0). By default one outside
+          C(switchover_avoid).
         type: str
         default: ""
       switchover_avoid:

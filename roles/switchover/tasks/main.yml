@@ -3,8 +3,8 @@
   ansible.builtin.assert:
     that: switchover_member | length > 0 or switchover_avoid | length > 0
     fail_msg: >-
-      Nothing was changed. Set switchover_avoid to the clusters that the leader should leave, or switchover_member to the
-      Pod that should lead.
+      Nothing was changed. Set switchover_avoid to the clusters that the leader should leave, or switchover_member to
+      the Pod that should lead.
     quiet: true
   tags: [switchover]
 

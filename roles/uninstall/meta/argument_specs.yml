@@ -8,8 +8,8 @@ argument_specs:
     author: The kubeblocks.multicluster authors
     options:
       uninstall_level:
-        description: C(databases), C(operator), C(load_balancers), C(namespaces) or C(cilium). Each
-          includes those before it.
+        description: C(databases), C(operator), C(load_balancers), C(namespaces) or C(cilium).
+          Each includes those before it.
         type: str
         choices: [databases, operator, load_balancers, namespaces, cilium]
         default: namespaces
@@ -19,7 +19,7 @@ argument_specs:
         elements: str
         default: []
       uninstall_record:
-        description: File that says what is left in dead clusters. By default a hidden one in the
-          inventory.
+        description: File that says what is left in dead clusters. By default a hidden one
+          in the inventory.
         type: path
         default: INVENTORY_DIR/.uninstall-INVENTORY_FILE.json

@@ -1,7 +1,9 @@
 ---
 - name: Clean the data planes that were removed
   kubeblocks.multicluster.uninstall:
-    contexts: "{{ hostvars | kubeblocks.multicluster.contexts({'control_plane': groups.control_plane, 'data_plane': groups.removed_data_plane}) }}"
+    contexts: >-
+      {{ hostvars | kubeblocks.multicluster.contexts({'control_plane': groups.control_plane, 'data_plane':
+      groups.removed_data_plane}) }}
     only_data_planes: true
     databases: []
     namespaces: "{{ kubeblocks_database_namespaces }}"

@@ -7,7 +7,8 @@ spec:
   matchConstraints:
     resourceRules: [{apiGroups: [""], apiVersions: [v1], operations: [CREATE], resources: [pods]}]
   matchConditions:
-    - {name: product, expression: "!(request.namespace in ['kube-system', 'metallb-system']) && request.name != 'writer'"}
+    - {name: product, expression: "!(request.namespace in ['kube-system', 'metallb-system']) && request.name !=
+      'writer'"}
   validations:
     - expression: "'team' in object.metadata.labels || object.metadata.labels['app.kubernetes.io/name'] == 'kubeblocks'"
 ---

@@ -9,7 +9,7 @@ kubeblocks_version: 1.0.2
 # kubeblocks_chart_ref: kubeblocks                      # name in the repository, directory or oci:// URL
 # kubeblocks_etcd_chart_ref: etcd
 # kubeblocks_crds: https://github.com/apecloud/kubeblocks/releases/download/v1.0.2/kubeblocks_crds.yaml
-# kubeblocks_image_registry: docker.io                  # set it for a private registry; etcd's image is pulled from it too
+# kubeblocks_image_registry: docker.io                  # a private registry, which must have etcd's image too
 # kubeblocks_pull_secrets: [registry]
 # kubeblocks_tolerations: [{key: dedicated, value: database}]
 # kubeblocks_node_selector: {pool: database}
