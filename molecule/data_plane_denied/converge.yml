@@ -17,7 +17,7 @@
             that:
               - refusals | length == 1
               - refusals[0].id == "access.missing"
-              - refusals[0].context == "k8s-2"
+              - refusals[0].subject == "k8s-2"
               - "'get clusterrolebindings' in refusals[0].message"
               - preflight_result.msg is search("k8s-2.*get clusterrolebindings")
               - ansible_failed_result.msg is search("Nothing was written")

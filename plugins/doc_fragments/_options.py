@@ -1170,11 +1170,13 @@ options:
       Bash 5.
     type: str
     default: docker.io/apecloud/bash-busybox:1.37.0-musl-curl
-  entry:
-    description: An entry of C(etcd_clusters). For the options that the
-      task does not set, its values win over the variables.
-    type: dict
-    default: {}
+  entries:
+    description: Several databases from the filter C(databases), in place
+      of O(namespace) and O(name). They are read side by side, and changed
+      one after the other. The values of an entry win over the variables.
+      O(credentials_secret) is read in the namespace of each etcd.
+    type: list
+    elements: dict
   kept:
     description: PostgreSQLs that this run would create again, as namespace/name.
       What they have left shows that the name was in use.
@@ -2156,11 +2158,14 @@ options:
         type: str
         choices: [internal, internet]
         default: internal
-  entry:
-    description: An entry of C(postgresql_clusters). For the options that
-      the task does not set, its values win over the variables.
-    type: dict
-    default: {}
+  entries:
+    description: Several databases from the filter C(databases), in place
+      of O(namespace), O(name) and O(etcd). They are read side by side,
+      and changed one after the other. The values of an entry win over the
+      variables. O(credentials_secret) is read in the namespace of each
+      etcd.
+    type: list
+    elements: dict
 """
 
     PREFLIGHT_INFO = r"""

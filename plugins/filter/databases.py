@@ -33,16 +33,15 @@ KEYS = {
 }
 
 
-def databases(declared: Mapping[str, Mapping[str, Any]], *, with_users: bool = False) -> list[Entry]:
+def databases(declared: Mapping[str, Mapping[str, Any]]) -> list[Entry]:
     """Return one list of all databases that the inventory declares, first each etcd and then each PostgreSQL.
 
     ``declared`` has the variables ``name``, ``namespace`` and ``clusters`` of each engine's role, and for PostgreSQL
     also ``etcd``. Without any etcd, there is one with the name ``etcd``. Each entry gets ``engine``, ``namespace`` and
     ``key``, which is ``namespace/name``, and a PostgreSQL gets the key of its coordinator as ``etcd``.
 
-    Entries only keep their ``users`` if ``with_users`` is true, because Ansible prints the items of a loop with the
-    passwords. Raises AnsibleFilterError with all malformed entries, for an unknown etcd, and for a database that occurs
-    twice.
+    The entries lack their ``users``, because Ansible prints the items of a loop with the passwords. Raises
+    AnsibleFilterError with all malformed entries, for an unknown etcd, and for a database that occurs twice.
     """
     problems = [problem for engine in KEYS for problem in _check_entries(engine, declared[engine]["clusters"])]
     if problems:
@@ -52,13 +51,20 @@ def databases(declared: Mapping[str, Mapping[str, Any]], *, with_users: bool = F
         {**each, "etcd": _find_etcd(etcds, each.get("etcd") or declared["postgresql"]["etcd"])}
         for each in _list_entries("postgresql", declared["postgresql"])
     ]
-    if not with_users:
-        for entry in dependents:
-            entry.pop("users", None)
+    for entry in dependents:
+        entry.pop("users", None)
     counts = Counter(each["key"] for each in [*etcds, *dependents])
     if doubles := [key for key, count in counts.items() if count > 1]:
         raise AnsibleFilterError(f"The inventory has {', '.join(doubles)} twice. Give each database a name of its own.")
     return [*etcds, *dependents]
+
+
+def with_users(entries: Sequence[Entry], declared: Mapping[str, Mapping[str, Any]]) -> list[Entry]:
+    """Return entries of the filter ``databases`` with the ``users`` that the inventory declares for their keys."""
+    users = {
+        each["key"]: each["users"] for each in _list_entries("postgresql", declared["postgresql"]) if "users" in each
+    }
+    return [{**entry, "users": users[entry["key"]]} if entry["key"] in users else entry for entry in entries]
 
 
 def _check_entries(engine: str, entries: object) -> list[str]:
@@ -148,5 +154,7 @@ class FilterModule:
     """Register the filters that list and choose the databases of the inventory with Ansible."""
 
     def filters(self) -> dict[str, Callable[..., Any]]:
-        """Return the functions of the four filters for databases by their names in templates."""
-        return {each.__name__: each for each in (databases, choose_databases, choose_database, with_defaults)}
+        """Return the functions of the filters for databases by their names in templates."""
+        return {
+            each.__name__: each for each in (databases, choose_databases, choose_database, with_defaults, with_users)
+        }

@@ -12,10 +12,6 @@ DOCUMENTATION:
           role. That of C(postgresql) also has C(etcd).
       type: dict
       required: true
-    with_users:
-      description: Whether entries keep C(users). These can have passwords, and Ansible prints the items of a loop.
-      type: bool
-      default: false
 
 EXAMPLES: |
   databases: "{{ declared | kubeblocks.multicluster.databases }}"

@@ -19,8 +19,8 @@ DOCUMENTATION:
       required: true
 
 EXAMPLES: |
-  sizes: "{{ databases | kubeblocks.multicluster.with_defaults({'etcd': {'storage': '1Gi'}, 'postgresql': {'storage':
-    '10Gi'}}) }}"
+  defaults: {etcd: {storage: 1Gi}, postgresql: {storage: 10Gi}}
+  sizes: "{{ databases | kubeblocks.multicluster.with_defaults(defaults) }}"
 
 RETURN:
   _value:

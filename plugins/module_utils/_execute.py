@@ -5,8 +5,10 @@ from __future__ import annotations
 
 import time
 import traceback
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
+from concurrent.futures import ThreadPoolExecutor
 from copy import deepcopy
+from dataclasses import replace
 from typing import Any
 
 from ansible.module_utils.basic import AnsibleModule
@@ -15,6 +17,7 @@ from ._contexts import use_operator_names
 from ._kube.credential_plugin import limited_plugins
 from ._kube.errors import ApiError, ModuleError
 from ._kube.kubeconfig import IMPORT_ERROR, temporary_key_files
+from ._kube.reading import end_reading, start_reading
 from ._kubeblocks.identity import verify_identity
 from ._module import Module
 from ._report import hide_result_secrets
@@ -28,6 +31,7 @@ MISSING_LIBRARY = (
 OUTPUT = "output_lines"  # in the result of another process, for the action to display
 RunFunction = Callable[[Module[Any]], dict[str, Any]]
 _PATIENCE_SECONDS = 60
+_AT_ONCE = 6  # so many databases are read side by side
 _MOST_REPETITIONS = 30  # a connection fails after 5 s, and one task can meet several outages
 _WITH_OWN_CHECK: set[RunFunction] = set()
 
@@ -80,11 +84,36 @@ def execute(run: RunFunction, module: Module[Any]) -> dict[str, Any]:
     An exception becomes a result with ``failed`` and ``msg``. The result always has ``changed``, and has ``warnings``
     if there are any. A module ends here both when it runs as an action plugin and when it runs in a process of its own.
     """
+    with temporary_key_files(), limited_plugins():
+        return _run_for_result(run, module)
+
+
+def read_side_by_side(run: RunFunction, modules: Mapping[str, Module[Any]]) -> dict[str, dict[str, Any]]:
+    """Run ``run()`` for several module calls at the same time, and return the result of each that has nothing to do.
+
+    A call is ended as soon as it would write to an API server, take the Lease, wait, or display a line. Such a
+    call is missing in the result, and so is one that fails. The caller must give those to ``execute``, with a new
+    ``Module``. The results have the keys of ``modules``.
+    """
+
+    def read(module: Module[Any]) -> dict[str, Any] | None:
+        # A change by a command in a Pod is always displayed first, or needs the Lease.
+        silent = replace(module, output=lambda _line: end_reading(), is_patient=False)
+        with start_reading() as reading:
+            result = _run_for_result(run, silent)
+        return None if reading.has_ended or result.get("failed") else result
+
+    with temporary_key_files(), limited_plugins(), ThreadPoolExecutor(_AT_ONCE) as pool:
+        results = zip(modules, pool.map(read, modules.values()), strict=True)
+        return {key: result for key, result in results if result}
+
+
+def _run_for_result(run: RunFunction, module: Module[Any]) -> dict[str, Any]:
+    """Run a module's ``run()``, and return its result or its error as the result of a task, without secrets."""
     if IMPORT_ERROR:
         return {"failed": True, "changed": False, "msg": MISSING_LIBRARY.format(problem=IMPORT_ERROR)}
     try:
-        with temporary_key_files(), limited_plugins():
-            result = {"changed": False, **_repeat_after_timeouts(run, module)}
+        result = {"changed": False, **_repeat_after_timeouts(run, module)}
         if not module.diff:
             result.pop("diff", None)
     except ModuleError as problem:

@@ -54,6 +54,16 @@ EXAMPLES = r"""
 """
 
 RETURN = r"""
+finished:
+  description: The databases that are as requested now, as namespace/name. The other results are those of the last one.
+  returned: with O(entries)
+  type: list
+  elements: str
+unfinished:
+  description: The databases that have failed. The task then fails too.
+  returned: with O(entries)
+  type: list
+  elements: str
 objects:
   description: The objects that were written.
   returned: success

@@ -13,13 +13,20 @@ from typing import Any, ClassVar
 
 from ansible import constants
 from ansible.errors import AnsibleActionFail
+from ansible.module_utils.common.arg_spec import ArgumentSpecValidator
+from ansible.module_utils.parsing.convert_bool import boolean
 from ansible.plugins.action import ActionBase
 from ansible.template import trust_as_template
 from ansible.utils.display import Display
 
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._execute import OUTPUT, RunFunction, execute
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._execute import (
+    OUTPUT,
+    RunFunction,
+    execute,
+    read_side_by_side,
+)
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.variables import check_accepted
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module, join_results
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._run import get_run_id
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.option import (
     Option,
@@ -64,32 +71,45 @@ class InProcess(ActionBase):  # type: ignore[misc]
         after a timeout. The lines of a module in a process of its own are displayed when it has ended.
         """
         result: dict[str, Any] = super().run(tmp, task_vars)
-        has_inventory = issubclass(self.SPEC, SharedSpec)
-        if has_inventory:
-            self._task.args.update(self._read_inventory(task_vars or {}))
-            self._task.args.pop("entry", None)  # it has done its work
-        if not self._belongs_here(task_vars or {}):
-            arguments = dict(self._task.args)
-            if has_inventory:  # on another host the module cannot find the ID of this run
-                arguments.setdefault("run_id", str(get_run_id()))
-            returned = self._execute_module(module_args=arguments, task_vars=task_vars, wrap_async=self._task.async_val)
-            for line in returned.pop(OUTPUT, []):
-                Display().display(line)
-            return {**result, **returned}
+        return {**result, **self._run_task(task_vars or {})}
+
+    def _run_task(self, task_vars: dict[str, Any]) -> dict[str, Any]:
+        """Run the module with the options of the task and of the inventory, and return its result."""
+        arguments = dict(self._task.args)
+        if issubclass(self.SPEC, SharedSpec):
+            arguments |= self._read_inventory(task_vars, {})
+        return self._run_module(arguments, task_vars)
+
+    def _run_module(self, arguments: dict[str, Any], task_vars: dict[str, Any]) -> dict[str, Any]:
+        """Run the module with these options, here or in a process of its own, and return its result."""
+        if self._belongs_here(task_vars):
+            return execute(type(self).RUN, self._make_module(arguments, task_vars))
+        if issubclass(self.SPEC, SharedSpec):  # on another host the module cannot find the ID of this run
+            arguments = {"run_id": str(get_run_id()), **arguments}
+        returned = self._execute_module(module_args=arguments, task_vars=task_vars, wrap_async=self._task.async_val)
+        for line in returned.pop(OUTPUT, []):
+            Display().display(line)
+        return dict(returned)
+
+    def _make_module(self, arguments: dict[str, Any], task_vars: dict[str, Any]) -> Module[Any]:
+        """Return the call of the module inside this process, or raise AnsibleActionFail for invalid options."""
         _end_with_playbook()
-        params = self.validate_argument_spec(make_argument_spec(self.SPEC))[1]
+        validated = ArgumentSpecValidator(make_argument_spec(self.SPEC)).validate(arguments)
+        if validated.error_messages:
+            raise AnsibleActionFail("\n".join(validated.error_messages))
+        params = validated.validated_parameters
         module = Module(make_spec(self.SPEC, params), self._task.check_mode, self._task.diff, Display().display)
         module.private_folder = constants.DEFAULT_LOCAL_TMP
-        module.is_patient = _GROUP_OF_SITE in (task_vars or {}).get("group_names", ())
-        return {**result, **execute(type(self).RUN, module)}
+        module.is_patient = _GROUP_OF_SITE in task_vars.get("group_names", ())
+        return module
 
-    def _read_inventory(self, task_vars: dict[str, Any]) -> dict[str, Any]:
+    def _read_inventory(self, task_vars: dict[str, Any], entry: Mapping[str, Any]) -> dict[str, Any]:
         """Return the module's options that the task does not set, and for which the inventory has a value.
 
         The name of a database never comes from a variable: a task that restores or deletes must say which it means.
         """
         declared = {name: each for name, each in list_options(self.SPEC).items() if name not in self._task.args}
-        options = self._read_variables(declared, task_vars)
+        options = self._read_variables(declared, task_vars, entry)
         # Context and kubeconfig come from the inventory together or not at all. In the kubeconfig of this host, a
         # context that the task names could lead to another cluster.
         if "context" in declared and {"control_plane", "data_plane"} & {*task_vars["group_names"]}:
@@ -107,9 +127,10 @@ class InProcess(ActionBase):  # type: ignore[misc]
                 options["contexts"] = contexts
         return options
 
-    def _read_variables(self, declared: Mapping[str, Option], task_vars: dict[str, Any]) -> dict[str, Any]:
-        """Return the value of each of these options whose variable is set, or whose key is in the task's ``entry``."""
-        entry = self._task.args.get("entry") or {}
+    def _read_variables(
+        self, declared: Mapping[str, Option], task_vars: dict[str, Any], entry: Mapping[str, Any]
+    ) -> dict[str, Any]:
+        """Return the value of each of these options whose variable is set, or whose key is in ``entry``."""
         options = {}
         for name, option in declared.items():
             if option.is_per_database and option.entry_key in entry:
@@ -117,7 +138,7 @@ class InProcess(ActionBase):  # type: ignore[misc]
             elif option.variable:
                 value = self._templar.template(task_vars.get(option.variable))
             elif option.record and any(each.variable for each in list_options(option.record).values()):
-                value = self._read_variables(list_options(option.record), task_vars)
+                value = self._read_variables(list_options(option.record), task_vars, entry)
             else:
                 continue
             if value or (value is not None and not option.omits_empty):
@@ -141,9 +162,87 @@ class InProcess(ActionBase):  # type: ignore[misc]
 
         The variable ``kubeblocks_in_process`` can switch that off.
         """
-        enabled = self._templar.template(task_vars.get(_IN_PROCESS, True))
+        enabled = boolean(self._templar.template(task_vars.get(_IN_PROCESS, True)))
         local = self._connection.transport == "local" and not self._play_context.become
         return bool(local and enabled and not self._task.async_val)
+
+
+class ForEachDatabase(InProcess):
+    """Run a module for each database in the task's option ``entries``, or once if the task does not have that option.
+
+    The databases are read side by side. Those that need a change are then changed one after the other.
+    """
+
+    def _run_task(self, task_vars: dict[str, Any]) -> dict[str, Any]:
+        """Run the module for each entry, also after a failure, and return the joined results.
+
+        The result has the names of the databases in ``finished`` and ``unfinished``, as ``namespace/name``.
+        """
+        entries = self._task.args.get("entries")
+        if entries is None:
+            return super()._run_task(task_vars)
+        if self._task.async_val:
+            raise AnsibleActionFail("entries cannot be used with async, which would change all databases at once.")
+        calls = {entry["key"]: self._make_arguments(entry, task_vars) for entry in entries}
+        quiet = self._read_all(calls, task_vars)
+        results = {}
+        for key, arguments in calls.items():
+            results[key] = quiet.get(key) or self._run_one(key, arguments, task_vars)
+            if len(calls) > 1:
+                Display().display(f"{key}: {_describe_outcome(results[key])}")
+        return _join_databases(results)
+
+    def _read_all(self, calls: Mapping[str, dict[str, Any]], task_vars: dict[str, Any]) -> dict[str, dict[str, Any]]:
+        """Read several databases side by side, and return the result of each that needs no change, by its name.
+
+        ``calls`` has the options by ``namespace/name``. Nothing is read for one database alone, or if the module must
+        run in a process of its own.
+        """
+        if len(calls) < 2 or not self._belongs_here(task_vars):
+            return {}
+        modules = {}
+        for key, arguments in calls.items():
+            with suppress(AnsibleActionFail):  # it is reported in its turn
+                modules[key] = self._make_module(arguments, task_vars)
+        return read_side_by_side(type(self).RUN, modules)
+
+    def _run_one(self, key: str, arguments: dict[str, Any], task_vars: dict[str, Any]) -> dict[str, Any]:
+        """Run the module for the database ``key``, and return its result. Invalid options give a failed result."""
+        try:
+            return {"changed": False, **self._run_module(arguments, task_vars)}
+        except AnsibleActionFail as problem:
+            return {"changed": False, "failed": True, "msg": f"{key}: {problem.message}"}
+
+    def _make_arguments(self, entry: Mapping[str, Any], task_vars: dict[str, Any]) -> dict[str, Any]:
+        """Return all options of the module for the database of one entry."""
+        arguments = {**self._task.args, **self._read_inventory(task_vars, entry)}
+        del arguments["entries"]
+        arguments |= {name: entry[name] for name in ("namespace", "name", "etcd") if name in entry}
+        if secret := arguments.get("credentials_secret"):  # it is in the namespace of the etcd
+            namespace = entry.get("etcd", entry["key"]).partition("/")[0]
+            arguments["credentials_secret"] = {**secret, "namespace": namespace}
+        return arguments
+
+
+def _describe_outcome(result: Mapping[str, Any]) -> str:
+    """Return a few words that say how the work on one database has ended."""
+    if result.get("failed"):
+        return "failed. The error follows when all databases have had their turn"
+    return "changed" if result["changed"] else "nothing to change"
+
+
+def _join_databases(results: Mapping[str, dict[str, Any]]) -> dict[str, Any]:
+    """Return one result for the results of several databases by ``namespace/name``. It fails if one has failed."""
+    failures = {key: result for key, result in results.items() if result.get("failed")}
+    joined = join_results(*(failures or results).values())
+    joined["changed"] = any(result["changed"] for result in results.values())
+    joined["diff"] = join_results(*results.values())["diff"]
+    joined["warnings"] = [text for result in results.values() for text in result.get("warnings", [])]
+    joined["finished"] = [key for key in results if key not in failures]
+    joined["unfinished"] = list(failures)
+    if failures:
+        joined["msg"] = "\n".join(result["msg"] for result in failures.values())
+    return {name: value for name, value in joined.items() if value or name not in ("diff", "warnings")}
 
 
 def _end_with_playbook() -> None:

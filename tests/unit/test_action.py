@@ -22,7 +22,7 @@ VARIABLES = {
 OF_HOST = {"context": "east", "kubeconfig": "/east", "operator_namespace": "operator"}
 
 
-def read_inventory(name: str, options: dict[str, Any], **changed: Any) -> Any:
+def read_inventory(name: str, options: dict[str, Any], entry: Any = None, **changed: Any) -> Any:
     """Return what the action ``name`` reads from the inventory for a task with these options.
 
     ``changed`` overrides the host's variables. The task gets an empty option ``contexts``, because the filter
@@ -31,7 +31,7 @@ def read_inventory(name: str, options: dict[str, Any], **changed: Any) -> Any:
     kind = import_module(f"ansible_collections.kubeblocks.multicluster.plugins.action.{name}").ActionModule
     action, variables = kind.__new__(kind), VARIABLES | changed
     action._task, action._templar = SimpleNamespace(args={"contexts": [], **options}), Templar(variables=variables)
-    return action._read_inventory(variables)
+    return action._read_inventory(variables, entry or {})
 
 
 @pytest.mark.parametrize(
@@ -80,10 +80,10 @@ def test_only_clusters_have_a_context() -> None:
 def test_entry_of_a_database_wins_over_variables_and_loses_to_the_task() -> None:
     variables = {"postgresql_storage": "2Gi", "postgresql_version": 16, "postgresql_backup_hour": 1}
     entry = {"storage": "3Gi", "pool_size": 5, "backup_keep_days": 7}
-    options = read_inventory("postgresql_cluster", {"entry": entry, "pool_size": 6}, **variables)
+    options = read_inventory("postgresql_cluster", {"pool_size": 6}, entry, **variables)
     assert options == OF_HOST | {"storage": "3Gi", "version": 16, "backup": {"hour": 1, "keep_days": 7}}
 
 
 def test_false_and_zero_are_values() -> None:
     assert read_inventory("etcd_cluster", {}, etcd_tls=False)["tls"] is False
-    assert read_inventory("postgresql_cluster", {"entry": {"drain_seconds": 0}})["drain_seconds"] == 0
+    assert read_inventory("postgresql_cluster", {}, {"drain_seconds": 0})["drain_seconds"] == 0

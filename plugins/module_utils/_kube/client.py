@@ -33,6 +33,7 @@ from .exec_stream import ExecStream, open_websocket
 from .kubeconfig import ClientConfig, load_access
 from .ownership import FIELD_MANAGER
 from .parallel import run_limited
+from .reading import end_reading, get_reading
 from .release_series import ALL_SERIES, APPS, CURRENT, OLDER, ReleaseSeries
 from .response import Response, ResponseLimitError, get_retry_pause, read_error_message, read_pages, read_response
 
@@ -72,7 +73,7 @@ class Client:
         self.access = load_access(self.config)
         self._connections: tuple[str | None, Any] | None = None
         self._unchecked_uid = self.config.uid
-        self._line: ReleaseSeries | None = None
+        self._series: ReleaseSeries | None = None
 
     @property
     def configuration(self) -> Any:
@@ -156,17 +157,17 @@ class Client:
 
         Callers always write the API paths of 1.0, and the client translates them for an older series. Raises ApiError.
         """
-        return self.read_line() or CURRENT
+        return self.read_series() or CURRENT
 
-    def read_line(self) -> ReleaseSeries | None:
+    def read_series(self) -> ReleaseSeries | None:
         """Find out the release series of KubeBlocks from the API version in which the server offers Clusters.
 
         Returns None if the server offers no Clusters. Once a series is found, it is remembered. Raises ApiError.
         """
-        if not self._line and (found := next(filter(self._has_clusters, ALL_SERIES), None)):
+        if not self._series and (found := next(filter(self._has_clusters, ALL_SERIES), None)):
             # The CRDs of 1.0 also serve the older API, and may have arrived between the two requests.
-            self._line = CURRENT if found is not CURRENT and self._has_clusters(CURRENT) else found
-        return self._line
+            self._series = CURRENT if found is not CURRENT and self._has_clusters(CURRENT) else found
+        return self._series
 
     def _has_clusters(self, series: ReleaseSeries) -> bool:
         """Return whether the server offers the kind Cluster in the API version of this release series."""
@@ -278,6 +279,7 @@ class Client:
         input, and with None the command has no input. The caller must close the stream. Raises ApiError if the command
         cannot be started.
         """
+        get_reading()  # a reading may ask members, but not after it has ended
         self._check_write()
         target = _describe_container(namespace, pod, container)
         try:
@@ -375,14 +377,14 @@ class Client:
         """
         method = {"create": "POST", "update": "PUT", "list": "GET"}.get(verb, verb.upper())
         if method != "GET":
+            end_reading()
             self._check_write()
-        path = (self._line or CURRENT).translate(path)
+        path = (self._series or CURRENT).translate(path)
         url = self.server + path + (f"?{urlencode(query)}" if query else "")
         headers = self._headers() | {"Accept": accept, "Content-Type": content_type}
         encoded = None if body is None else json.dumps(body).encode()
-        self.requests += 1
         try:
-            response = self._send_with_retries(method, url, headers, encoded)
+            response = self._send_once(method, url, headers, encoded)
         except ResponseLimitError as problem:
             raise ApiError(self.context, verb, describe_path(path), f"{self.server}: {problem}") from problem
         except (urllib3.exceptions.HTTPError, ssl.SSLError, OSError) as problem:
@@ -401,6 +403,18 @@ class Client:
                 status=response.status,
                 hint=suggest_fix(response.status, verb, describe_resource(path), reason),
             )
+        return response
+
+    def _send_once(self, method: str, url: str, headers: dict[str, str], body: bytes | None) -> Response:
+        """Send a request and return the response, unless this thread is in a reading that has the response already."""
+        reading = get_reading()
+        key = (self.config.kubeconfig, self.config.context, url, headers["Accept"])
+        if reading and key in reading.responses:
+            return reading.responses[key]
+        self.requests += 1
+        response = self._send_with_retries(method, url, headers, body)
+        if reading:
+            reading.responses[key] = response
         return response
 
     def _send_with_retries(self, method: str, url: str, headers: dict[str, str], body: bytes | None) -> Response:

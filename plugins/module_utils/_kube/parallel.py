@@ -6,6 +6,7 @@ from __future__ import annotations
 import threading
 import time
 from collections.abc import Callable, Iterable
+from contextvars import copy_context
 from typing import TypeVar
 
 from .errors import ApiError, ModuleError
@@ -37,7 +38,7 @@ def query_all(
         except Exception as problem:  # a cluster can return anything, and must not end the run for the others
             problems[key] = ModuleError(f"its answer is invalid ({type(problem).__name__}: {problem})")
 
-    threads = [threading.Thread(target=work, args=(key,), daemon=True) for key in pending]
+    threads = [threading.Thread(target=copy_context().run, args=(work, key), daemon=True) for key in pending]
     for thread in threads:
         thread.start()
     end = time.monotonic() + deadline
@@ -66,7 +67,7 @@ def run_limited(call: Callable[[], Answer], seconds: float) -> Answer:
         except Exception as problem:
             problems.append(problem)
 
-    thread = threading.Thread(target=work, daemon=True)
+    thread = threading.Thread(target=copy_context().run, args=(work,), daemon=True)
     thread.start()
     thread.join(seconds)
     if problems:

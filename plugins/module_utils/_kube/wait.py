@@ -6,6 +6,8 @@ from __future__ import annotations
 import time
 from collections.abc import Callable, Sequence
 
+from .reading import end_reading
+
 
 def wait_until(
     find_missing: Callable[[], Sequence[str]],
@@ -33,6 +35,7 @@ def wait_until(
         seconds = time.monotonic() - began
         if not missing or seconds >= timeout:
             return missing
+        end_reading()
         if missing != shown:
             display(f"{subject}{': ' if subject else ''}{'; '.join(missing)}, {seconds:.0f} s")
             shown = missing

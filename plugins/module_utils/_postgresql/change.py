@@ -391,6 +391,7 @@ def _set_first_passwords(roll: SetupRoll) -> bool:
             f"{database.key}: {', '.join(changed)} cannot log in with the password in the Secret. Run status."
         )
     if missing := {role: passwords[role] for role in wrong if role not in changed}:
+        roll.module.display(f"{database.key}: set the first password of {', '.join(missing)}")
         set_passwords(roll.get_client(primary.pod), database, roll.setup.version, primary.pod, primary.roles, missing)
     return bool(missing)
 

@@ -128,7 +128,7 @@ def read_control_plane(client: Client, scope: FactScope) -> dict[str, Any]:
     return _read_parts(
         {
             "CRDs": lambda: {"crds": _read_crds(client, scope) if scope.crd_content else {}},
-            "the line of KubeBlocks": lambda: {"line": line.name if (line := client.read_line()) else ""},
+            "the line of KubeBlocks": lambda: {"line": line.name if (line := client.read_series()) else ""},
             "the record of CRDs": lambda: {"crd_version": read_crd_record(client, scope.namespace).get("version", "")},
             "the record of contexts": lambda: {"record": read_record(client, scope.namespace)},
             "Helm releases": lambda: {"releases": _read_releases(client, scope.namespace)},

@@ -134,9 +134,11 @@ class EtcdSpec(DeclaredSpec):
         "Image of the temporary Pod that checks the ports. It needs Bash 5.",
         default="docker.io/apecloud/bash-busybox:1.37.0-musl-curl",
     )
-    entry: dict[str, Any] = option(
-        "An entry of C(etcd_clusters). For the options that the task does not set, its values win over the variables.",
-        default={},
+    entries: list[dict[str, Any]] | None = option(
+        "Several databases from the filter C(databases), in place of O(namespace) and O(name). "
+        "They are read side by side, and changed one after the other. The values of an entry win over the variables. "
+        "O(credentials_secret) is read in the namespace of each etcd.",
+        default=None,
     )
     component: str = "etcd"  # no option
     kept: list[str] = option(

@@ -289,9 +289,10 @@ class PostgresqlSpec(DeclaredSpec):
         "checked. Most of these are the settings of its etcd, which need not exist yet.",
         default=None,
     )
-    entry: dict[str, Any] = option(
-        "An entry of C(postgresql_clusters). For the options that the task does not set, its values win over the "
-        "variables.",
-        default={},
+    entries: list[dict[str, Any]] | None = option(
+        "Several databases from the filter C(databases), in place of O(namespace), O(name) and O(etcd). "
+        "They are read side by side, and changed one after the other. The values of an entry win over the variables. "
+        "O(credentials_secret) is read in the namespace of each etcd.",
+        default=None,
     )
     component: str = "postgresql"  # no option

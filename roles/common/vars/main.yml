@@ -48,9 +48,7 @@ __common_credentials_secret: >-
   | first}) }}
 # In site, a database that fails does not stop the others.
 __common_goes_on: "{{ __site_reports_failures | default(false) and __common_chosen | length > 1 }}"
-__common_failed_etcds: >-
-  {{ hostvars[groups.control_plane[0]].etcd_result.results | default([]) | select('failed')
-     | map(attribute='item.key') }}
+__common_failed_etcds: "{{ hostvars[groups.control_plane[0]].etcd_result.unfinished | default([]) }}"
 __common_releases: "{{ __common_charts | map(attribute='release') }}"
 __common_inventories: >-
   {{ ansible_inventory_sources | default([]) | map('quote') | map('regex_replace', '^', '-i ') | join(' ') }}

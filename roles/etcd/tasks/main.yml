@@ -12,24 +12,18 @@
 
 - name: Create or update each etcd, and wait until it works
   kubeblocks.multicluster.etcd_cluster:
-    namespace: "{{ item.namespace }}"
-    name: "{{ item.name }}"
-    entry: "{{ item }}"
+    entries: "{{ __common_chosen_etcds }}"
     kept: "{{ __common_databases | selectattr('etcd', 'defined') | map(attribute='key') }}"
     peer_exposure: "{{ kubeblocks_network }}"
     peer_clouds: "{{ kubeblocks_clouds }}"
-    credentials_secret: >-
-      {{ __common_secret | combine({'namespace': item.namespace}) if kubeblocks_credentials_secret else omit }}
+    credentials_secret: "{{ __common_secret if kubeblocks_credentials_secret else omit }}"
     probe_image: "{{ kubeblocks_bash_image }}"
-  loop: "{{ __common_chosen_etcds }}"
-  loop_control:
-    label: "{{ item.key }}"
   register: etcd_result
   ignore_errors: "{{ __common_goes_on }}"
   tags: [etcd]
 
 - name: Let each data plane replace the Pods of its members
   kubeblocks.multicluster.database_keepers:
-    databases: "{{ __common_chosen_etcds | map(attribute='key') | difference(__common_failed_etcds) }}"
+    databases: "{{ etcd_result.finished }}"
     image: "{{ kubeblocks_python_image }}"
   tags: [etcd]

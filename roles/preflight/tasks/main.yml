@@ -46,21 +46,10 @@
 - name: Try each new PostgreSQL, without creating it
   ansible.builtin.include_role:
     name: kubeblocks.multicluster.postgresql
+    tasks_from: preflight
     rolespec_validate: false
     apply:
       tags: [preflight]
-  vars:
-    __postgresql_entries: "{{ __preflight_new }}"
-    __common_goes_on: true # the next task stops all hosts
-    __postgresql_remark: ". This only checks that it could"
-    __postgresql_preflight:
-      in_cluster: "{{ preflight_in_cluster != 'never' }}"
-      placement: "{{ __preflight_its_etcd.placement }}"
-      replicas: "{{ __preflight_its_etcd.replicas }}"
-      version: "{{ __preflight_its_etcd.version | default(etcd_version) | default('') }}"
-      tls: "{{ __preflight_its_etcd.tls }}"
-      peer_exposure: "{{ __preflight_its_etcd.peer_exposure }}"
-      peer_scope: "{{ __preflight_its_etcd.peer_scope }}"
   when:
     - inventory_hostname in groups.control_plane and __preflight_new | length > 0
     - not etcd_take_over | default(false) # these exist in the data planes

@@ -96,8 +96,9 @@
     __report_signed: >-
       {{ groups.data_plane | map('extract', hostvars, ['__endpoints_signed', 'results']) | select('defined')
       | flatten }}
-    __report_results: "{{ [__report_opened, __report_signed, postgresql_result.results | default([])] | flatten }}"
+    __report_results: "{{ __report_opened + __report_signed }}"
     __report_failed: >-
-      {{ [__common_failed_etcds, __report_results | select('failed') | map(attribute='item.key')] | flatten | unique }}
+      {{ [__common_failed_etcds, __report_results | select('failed') | map(attribute='item.key'),
+          postgresql_result.unfinished | default([])] | flatten | unique }}
   when: __report_failed | length > 0
   tags: [always]

@@ -43,7 +43,7 @@
     credentials_secret: "{{ __common_credentials_secret if kubeblocks_credentials_secret else omit }}"
   register: restore_result
   when: >-
-    not __restore_is_postgresql or (not __restore_names_backup and postgresql_result.results[0].exists | default(true))
+    not __restore_is_postgresql or (not __restore_names_backup and postgresql_result.exists | default(true))
   tags: [restore]
 
 # When their clusters return, nobody must reach the old members there.

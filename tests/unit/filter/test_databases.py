@@ -46,7 +46,6 @@ def test_entries_have_the_variables_of_the_role(engine: str) -> None:
         "take_over",
         "new_passwords",
     }
-    assert 'entry: "{{ item }}"' in (ROLES / engine / "tasks/main.yml").read_text()
 
 
 def test_short_form_and_list() -> None:
