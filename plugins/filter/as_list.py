@@ -9,7 +9,11 @@ from ansible.module_utils.common.validation import check_type_list
 
 
 def as_list(value: Any) -> list[Any]:
-    """Return a list as it is, and split a text at its commas, as Ansible does for the options of a module."""
+    """Return a list as it is, and split a text at its commas, as Ansible does for the options of a module.
+
+    None and other empty values give an empty list. Spaces around the commas are kept. Raises TypeError for a dictionary
+    that is not empty.
+    """
     return list(check_type_list(value or []))
 
 

@@ -38,7 +38,12 @@ def contexts(hostvars: Mapping[str, Any], groups: Mapping[str, list[str]]) -> li
 
 
 def _make_context(name: str, plane: str, variables: Mapping[str, Any]) -> dict[str, Any]:
-    """Return the entry of the option ``contexts`` for one inventory host, from the variables that it sets."""
+    """Return the entry of the option ``contexts`` for one inventory host, from the variables that it sets.
+
+    The entry always has ``name``, ``context`` and ``plane``. Other keys are left out if their variables are not set.
+    ``mesh`` needs ``cluster_mesh_id``, and only a data plane gets the keys for load balancers, clients and
+    StorageClasses, and ``may_be_control_plane``.
+    """
     context: dict[str, Any] = {"name": name, "context": variables.get("kubeblocks_context") or name, "plane": plane}
     for option, variable in (("operator_name", "name"), ("kubeconfig", "kubeconfig"), ("server", "server")):
         value = variables.get(f"kubeblocks_{variable}")
@@ -64,7 +69,9 @@ def _make_context(name: str, plane: str, variables: Mapping[str, Any]) -> dict[s
 def _get_load_balancer_options(variables: Mapping[str, Any]) -> dict[str, Any]:
     """Return the options ``pools`` and ``clients`` of a data plane from its variables for load balancers.
 
-    Variables that are not set are left out, because the modules have the defaults.
+    ``pools`` is a list of address ranges. ``clients`` is a dictionary with any of ``exposure``, ``clouds``, ``scope``
+    and ``annotations``. Variables that are empty or not set are left out, and so is an option without any, because the
+    modules have the defaults.
     """
     clients = {option: variables[name] for option, name in _OF_CLIENTS.items() if variables.get(name)}
     ranges = check_type_list(variables.get("load_balancer_addresses") or [])

@@ -87,7 +87,11 @@ def _list_entries(engine: str, declared: Mapping[str, Any]) -> list[Entry]:
 
 
 def _find_etcd(etcds: Sequence[Entry], name: str) -> str:
-    """Return ``namespace/name`` of the etcd that ``name`` means, or of the first etcd if ``name`` is empty."""
+    """Return ``namespace/name`` of the etcd that ``name`` means, or of the first etcd if ``name`` is empty.
+
+    ``name`` is a name or ``namespace/name``. The second form is returned even if it is not in ``etcds``. Raises
+    AnsibleFilterError if a name fits no etcd, or several.
+    """
     return str(choose_database(etcds, name)["key"] if name else etcds[0]["key"])
 
 
@@ -132,9 +136,10 @@ def choose_database(entries: Sequence[Entry], name: str) -> Entry:
 
 
 def with_defaults(entries: Sequence[Entry], defaults: Mapping[str, Mapping[str, Any]]) -> list[Entry]:
-    """Return each entry with the settings in ``defaults`` for its engine, and its own values where it has some.
+    """Return each entry with exactly the settings that ``defaults`` has for its engine, where its own values win.
 
-    An entry also keeps its ``engine``, ``namespace``, ``name`` and ``etcd``. All its other keys are left out.
+    ``defaults`` maps each engine to its settings and their default values. An entry also keeps its ``engine``,
+    ``namespace``, ``name`` and ``etcd``. All its other keys are left out, also ``key``.
     """
     names = ("engine", "namespace", "name", "etcd")
     return [

@@ -11,7 +11,9 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._report im
 def helm_error(result: Mapping[str, Any], values: Mapping[str, Any]) -> str:
     """Return the message of a failed task of ``kubernetes.core.helm``, or "" if the task succeeded.
 
-    The strings in the chart's ``values`` are hidden in the message, because they may be secrets.
+    A task counts as successful if its ``result`` has ``status``. A failure without a message gives ``no reason given``.
+    Tokens, private keys, and the strings of at least six characters in the chart's ``values`` are hidden in the
+    message, because they may be secrets.
     """
     if "status" in result:  # only successful tasks return the release
         return ""

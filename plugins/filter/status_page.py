@@ -30,7 +30,10 @@ def status_page(overview: Mapping[str, Any], inventories: str) -> str:
 
 
 def _place_on_circle(names: Sequence[str]) -> dict[str, dict[str, float]]:
-    """Return ``x`` and ``y`` for each name, evenly spaced on a circle with the radius 1, clockwise from the top."""
+    """Map each name to its ``x`` and ``y``, evenly spaced on a circle with the radius 1, clockwise from the top.
+
+    The center is at 0, and ``y`` grows downwards as in SVG, so the first name has ``x`` 0 and ``y`` -1.
+    """
     angles = {name: 2 * math.pi * number / len(names) for number, name in enumerate(names)}
     return {name: {"x": round(math.sin(angle), 3), "y": round(-math.cos(angle), 3)} for name, angle in angles.items()}
 

@@ -56,9 +56,10 @@ def variable_mistakes(hostvars: Mapping[str, Any], hosts: Sequence[str], *, stri
     """Return a message for each misspelled variable and each unreadable value of these hosts.
 
     The names are compared with the variables of this collection's roles. A suspicious name from the command line is a
-    mistake, and one in the inventory only causes a warning. With ``strict``, a name in the inventory that is near a
-    known one is a mistake too, and the values in the inventory are checked as well as those of the command line. A name
-    is left alone if ``kubeblocks_accept`` has ``inventory.variable=NAME``. Accepted ids are checked too.
+    mistake, and one in the inventory only causes a warning, which is displayed and not returned. With ``strict``, a
+    name in the inventory that is near a known one is a mistake too, and the values in the inventory are checked as well
+    as those of the command line. A name is left alone if ``kubeblocks_accept`` has ``inventory.variable=NAME``.
+    Accepted ids are checked too.
     """
     known = read_options()
     given = load_extra_vars(DataLoader())

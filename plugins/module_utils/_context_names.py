@@ -37,10 +37,11 @@ def make_valid_name(name: str) -> str:
 
 
 def is_record_needed(contexts: Sequence[ContextSpec]) -> bool:
-    """Check whether the record of contexts must be read to choose the names of these contexts in KubeBlocks.
+    """Return whether the record of contexts must be read to choose the names of these contexts in KubeBlocks.
 
-    If not, all names are those in the kubeconfigs, and a request is saved. If a name that the user had requested was
-    removed from the inventory, the UID of the cluster reveals that.
+    That is so if any context would, as a new one, get another name than it has in its kubeconfig. Otherwise the names
+    in the kubeconfigs are used, and a request is saved. If a name that the user had requested was removed from the
+    inventory, the identity of the cluster reveals that.
     """
     return any(_get_new_name(context) != context.context for context in contexts)
 
@@ -51,7 +52,7 @@ def choose_names(contexts: Sequence[ContextSpec], recorded: Mapping[str, str]) -
     A recorded name never changes, because KubeBlocks would lose the members in that cluster. A new context gets the
     name that the user has requested, or else that of its host, in a valid form.
 
-    ``contexts`` are dictionaries with ``name`` (the host), ``context`` (the name in the kubeconfig) and optionally
+    ``contexts`` are records with ``name`` (the host), ``context`` (the name in the kubeconfig) and optionally
     ``operator_name`` (the requested name). ``recorded`` maps each recorded name to its host, or to "" if it is the name
     in the kubeconfig.
     """
@@ -87,12 +88,19 @@ def make_aliases(contexts: Sequence[ContextSpec]) -> dict[str, str]:
 
 
 def _get_new_name(context: ContextSpec) -> str:
-    """Return the name in KubeBlocks for a context that is not recorded: the requested name, or else its host."""
+    """Return the name in KubeBlocks for a context that is not recorded: the requested name, or else its host.
+
+    A name that KubeBlocks would not accept is replaced by a similar one that ends with a hash.
+    """
     return make_valid_name(context.operator_name or context.name)
 
 
 def _find_recorded_name(context: ContextSpec, recorded: Mapping[str, str]) -> str:
-    """Return the name under which a context was recorded, or "" if the context is new."""
+    """Return the name under which a context was recorded, or "" if the context is new.
+
+    ``recorded`` maps each recorded name to its inventory host, or to "" if it is the name in the kubeconfig. An entry
+    for the context's host wins over one for its name in the kubeconfig.
+    """
     by_host = {host: name for name, host in recorded.items() if host}
     by_kubeconfig = {name: name for name, host in recorded.items() if not host}
     return by_host.get(context.name) or by_kubeconfig.get(context.context, "")

@@ -45,7 +45,8 @@ def use_operator_names(spec: SharedT, warn: Callable[[str], None]) -> SharedT:
 def _replace_aliases(spec: SpecT, aliases: Mapping[str, str]) -> SpecT:
     """Return the options with the contexts that people have named replaced by their names in KubeBlocks.
 
-    Nested records are translated too, such as the databases of preflight.
+    Nested records are translated too, such as the databases of preflight. ``aliases`` maps each name that people may
+    use to the name in KubeBlocks. A name that is not in ``aliases`` stays as it is.
     """
     changes = {}
     for name, declared in list_options(type(spec)).items():
@@ -91,10 +92,11 @@ def _find_own_entry(spec: OneContextSpec, contexts: Sequence[ContextSpec]) -> Co
 
 
 def _find_recorded_names(spec: SharedSpec, warn: Callable[[str], None]) -> dict[str, str]:
-    """Read the recorded names of the contexts from the control plane, and raise or warn if that fails.
+    """Read the record of contexts, and map each name in KubeBlocks to its inventory host, or to "".
 
-    A module that works on one context may write, so it needs the record of contexts, and gets a ModuleError. The other
-    modules get an empty result, and show what they can without the names.
+    The host is "" if the context has that name in the kubeconfig. The result is empty without a control plane or a
+    record. If the record cannot be read, a module that works on one context gets a ModuleError, because it may write.
+    For any other module, ``warn`` is called and the result is empty.
     """
     control = next((entry for entry in spec.contexts if entry.plane == "control"), None)
     if control is None:
@@ -166,7 +168,8 @@ class Contexts(dict[str, ContextSpec]):
         """Set the ``server`` of each context to its address in the record of contexts, unless the inventory has one.
 
         Pods query that address. The Ansible host may know a cluster by an address that Pods cannot reach, so that a
-        living cluster would look dead to them.
+        living cluster would look dead to them. The entries of this dictionary are replaced in place. Contexts that
+        ``record`` does not have stay as they are.
         """
         for key in self.keys() & record.keys():
             self[key] = replace(self[key], server=self[key].server or record[key]["server"])

@@ -44,7 +44,8 @@ def open_coordinator(module: Module, control: Client, key: str) -> Coordinator |
 def list_dependents(control: Client, key: str = "") -> list[Mapping[str, Any]]:
     """Read the Cluster of each PostgreSQL that uses the etcd ``key``, or of every PostgreSQL if ``key`` is empty.
 
-    Raises ApiError, and ModuleError if a Cluster has no valid setup.
+    ``key`` is ``namespace/name``. Raises ApiError, and ModuleError if the Cluster of any PostgreSQL has no valid setup,
+    whichever etcd it uses.
     """
     return select_dependents(list_clusters(control), key)
 
@@ -60,7 +61,11 @@ def select_dependents(clusters: Mapping[str, Mapping[str, Any]], key: str = "") 
 
 
 def require_usable_version(control: Client, key: str, version: str) -> None:
-    """Raise ModuleError if a database that depends on the coordinator ``key`` could not use this version of it."""
+    """Raise ModuleError if the Patroni of a PostgreSQL that uses the etcd ``key`` may not work with this version.
+
+    ``key`` is ``namespace/name``, and ``version`` is the version of etcd. The check passes if that version or the
+    version of Patroni is unknown. The Clusters are read from the control plane, which can raise ApiError.
+    """
     lines = [
         f"{cluster['metadata']['namespace']}/{cluster['metadata']['name']} uses {finding}"
         for cluster in list_dependents(control, key)

@@ -52,8 +52,9 @@ def list_databases(client: Client) -> Databases:
 def list_tls_copies(control: Client, operator_namespace: str) -> list[Copy]:
     """Return the Secrets with certificates that the members of all databases in the control plane should have.
 
-    Any Cluster can name a coordinator, but not all may get its key. So a database with a coordinator only counts if
-    this collection has created it, and only gets the files of the coordinator that was recorded for it in
+    Each Copy describes one Secret by its name, its database and the source of its files, and has no content. Any
+    Cluster can name a coordinator, but not all may get its key. So a database with a coordinator only counts if this
+    collection has created it, and only gets the files of the coordinator that was recorded for it in
     ``operator_namespace``.
     """
     clusters = list_clusters(control)
@@ -70,8 +71,9 @@ def list_tls_copies(control: Client, operator_namespace: str) -> list[Copy]:
 def guess_databases(name: DatabaseName) -> dict[Engine, Database]:
     """Map each engine to the database that this name would mean.
 
-    No cluster is asked. With these guesses, data planes can be queried without waiting for a control plane that may be
-    dead.
+    No cluster is asked, so the databases have no members and no placement. Without a ``component``, the component has
+    the name of the engine. With these guesses, data planes can be queried without waiting for a control plane that may
+    be dead.
     """
     names = (name.namespace, name.name)
     return {each: Database(*names, name.component or each.name, definition=each.definition) for each in ENGINES}
@@ -81,7 +83,7 @@ def choose_database(cluster: Mapping[str, Any] | None, name: DatabaseName) -> Da
     """Return the database in this Cluster that this name means.
 
     Without a ``component``, the component with the name of an engine is taken. If ``cluster`` is None or has no such
-    component, the result is a database without members.
+    component, the result is an etcd without members, and no error is raised.
     """
     guesses = guess_databases(name)
     for engine, guess in guesses.items():
@@ -96,7 +98,7 @@ def choose_database(cluster: Mapping[str, Any] | None, name: DatabaseName) -> Da
 def read_database(client: Client, name: DatabaseName) -> Database:
     """Read the database that this name means from the control plane.
 
-    Raises ModuleError if its Cluster does not exist, or the database has no members.
+    Raises ModuleError if its Cluster does not exist, or if the database has no members or no placement.
     """
     return choose_database(read_cluster(client, name), name)
 
@@ -132,7 +134,9 @@ def read_named_databases(control: Client, keys: Sequence[str]) -> list[Database]
 def dismiss_members(client: Client, key: str) -> None:
     """Let the members of a Cluster that is deleted stop in this data plane, without waiting for each other.
 
-    ``key`` is the ``namespace/name`` of the Cluster. This deletes no Pod. Raises ApiError.
+    ``key`` is the ``namespace/name`` of the Cluster. This creates a file in each member of a PostgreSQL, so that the
+    member does not wait for its turn. It deletes no Pod, and does nothing for an etcd. A member that cannot be reached
+    is skipped. Raises ApiError if the Pods cannot be listed.
     """
     namespace, _slash, name = key.partition("/")
     for pod in list_member_pods(client, namespace, name, POSTGRESQL.name):
@@ -142,7 +146,8 @@ def dismiss_members(client: Client, key: str) -> None:
 def dismiss_member(client: Client, metadata: Mapping[str, Any]) -> None:
     """Let the Pod with this metadata stop without waiting for its turn, once it is deleted.
 
-    Any Pod may be given. Nothing happens unless it is a member of a PostgreSQL, which takes turns.
+    Any Pod may be given. Nothing happens unless it is a member of a PostgreSQL, which takes turns. A file is then
+    created in the member, and an error of that request is ignored. The Pod is not deleted.
     """
     if (metadata.get("labels") or {}).get(COMPONENT_LABEL) == POSTGRESQL.name:
         dismiss(client, metadata["namespace"], metadata["name"])

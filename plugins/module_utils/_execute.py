@@ -42,7 +42,12 @@ def check_identity_itself(run: RunFunction) -> RunFunction:
 
 
 def _run_once(run: RunFunction, module: Module[Any], spec: SharedSpec) -> dict[str, Any]:
-    """Translate the names of contexts in the options, check the cluster's identity, and call ``run``."""
+    """Translate the names of contexts in the options, check the cluster's identity, and return the result of ``run``.
+
+    ``module.spec`` is replaced by the translated ``spec``. The identity is only checked if the module works on one
+    context, and ``run`` is not exempt. Raises ModuleError if that check fails, or if the module needs the option
+    ``contexts`` and it is empty.
+    """
     if spec.NEEDS_CONTEXTS and not spec.contexts:
         raise ModuleError(
             "contexts: the inventory has none. Put its hosts into the groups control_plane and data_plane."
@@ -54,7 +59,13 @@ def _run_once(run: RunFunction, module: Module[Any], spec: SharedSpec) -> dict[s
 
 
 def _repeat_after_timeouts(run: RunFunction, module: Module[Any]) -> dict[str, Any]:
-    """Run a module, and if it is patient, repeat it after each timeout until the same error has lasted a minute."""
+    """Return the result of a module's ``run``, and start it again after a timeout if ``module.is_patient`` is true.
+
+    Each repetition is displayed, and there are at most 30. The error is raised instead if it is no timeout, if the same
+    error first occurred a minute ago or more, or if it is a ModuleError of an attempt that took ``wait_timeout``
+    seconds. Before each attempt, the names of contexts are translated and the cluster's identity is checked, unless the
+    module asks no cluster.
+    """
     spec = module.spec
     if not isinstance(spec, SharedSpec):  # it asks no cluster
         return run(module)
@@ -78,7 +89,8 @@ def execute(run: RunFunction, module: Module[Any]) -> dict[str, Any]:
     """Run a module's ``run()`` and return the result of the task without secrets, also when it has failed.
 
     An exception becomes a result with ``failed`` and ``msg``. The result always has ``changed``, and has ``warnings``
-    if there are any. A module ends here both when it runs as an action plugin and when it runs in a process of its own.
+    if there are any. It keeps ``diff`` after a success only in diff mode. A patient module is repeated after timeouts.
+    A module ends here both when it runs as an action plugin and when it runs in a process of its own.
     """
     if IMPORT_ERROR:
         return {"failed": True, "changed": False, "msg": MISSING_LIBRARY.format(problem=IMPORT_ERROR)}

@@ -54,7 +54,8 @@ class Module(Generic[SpecT_co]):
     def client(self, at_least: float = 0) -> Client:
         """Return a Kubernetes client for the context of this task.
 
-        ``at_least`` is the minimum timeout of a request in seconds, whatever the user has set.
+        ``at_least`` is the minimum timeout of a request in seconds, whatever the user has set. Raises TypeError if the
+        module has no context of its own, and ApiError if the kubeconfig does not have the context.
         """
         if not isinstance(self.spec, OneContextSpec):
             raise TypeError("this module has no context of its own")
@@ -68,8 +69,8 @@ class Module(Generic[SpecT_co]):
 def join_results(*steps: Mapping[str, Any]) -> dict[str, Any]:
     """Merge the results of a module's steps into one result, which is changed if any step has changed something.
 
-    ``diff`` lists the diffs of the steps that have changed something. For any other key, the last step that has it
-    wins.
+    Each step must have ``changed``. ``diff`` lists the diffs of the steps that have changed something. For any other
+    key, the last step that has it wins.
     """
     changed = [step for step in steps if step["changed"]]
     diffs = [step["diff"] if isinstance(step["diff"], list) else [step["diff"]] for step in changed if "diff" in step]

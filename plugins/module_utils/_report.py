@@ -32,7 +32,10 @@ def describe_end(seconds_left: float) -> str:
 
 
 def describe_duration(seconds: float) -> str:
-    """Format seconds as days, hours or minutes, such as ``1.5 days`` or ``3 minutes``."""
+    """Format seconds as days, hours or minutes, such as ``1.5 days`` or ``3 minutes``.
+
+    Days and hours have one decimal place. Less than an hour is rounded to whole minutes, which can be ``0 minutes``.
+    """
     if seconds >= DAY:
         return f"{seconds / DAY:.1f} days"
     if seconds >= 3600:
@@ -112,7 +115,10 @@ def hide_secrets(value: Any, values: Any = None) -> Any:
 
 
 def _list_strings(values: Any) -> Iterator[str]:
-    """Yield the strings in nested values that are long enough to be secrets."""
+    """Yield each string of at least six characters in ``values``, which may be nested in dictionaries, lists and sets.
+
+    The keys of a dictionary, tuples and all other types are skipped.
+    """
     if isinstance(values, str) and len(values) >= MIN_SECRET:
         yield values
     elif isinstance(values, (dict, list, set)):

@@ -72,7 +72,8 @@ def make_risk(run: str) -> str:
 def is_run_alive(run: RunId) -> bool | None:
     """Check whether the process of a run still exists, or return None if this process cannot tell.
 
-    Only a run on the same host, since the same boot and in the same PID namespace can be checked.
+    Only a run on the same host, since the same boot and in the same PID namespace can be checked. For any other run,
+    and for one with the process ID 0, the result is None. A zombie, or a later process with the same ID, gives False.
     """
     own = (socket.gethostname(), _read_boot_id(), _read_pid_namespace())
     if run.pid == 0 or run.namespace == "" or (run.host, run.boot, run.namespace) != own:

@@ -38,6 +38,8 @@ def hold_lock(module: Module, client: Client, namespace: str, releases: list[str
     another such block nothing happens, because the Lease is held already.
 
     Raises ModuleError if another run holds the Lease or takes it over, or if an earlier helm does not end.
+
+    Check mode is not considered: the caller must not enter the block then.
     """
     if WRITE_CHECKS:
         yield
@@ -46,6 +48,7 @@ def hold_lock(module: Module, client: Client, namespace: str, releases: list[str
     accept = module.spec.accept
 
     def find_interrupted() -> set[str]:
+        """Read the Lease, and return the names of the Helm releases that an interrupted run may have left pending."""
         now = datetime.datetime.now(datetime.UTC)
         return find_interrupted_releases(read_lease(client, namespace), now, run_id, accept)
 
@@ -70,7 +73,9 @@ def hold_lock(module: Module, client: Client, namespace: str, releases: list[str
 def make_lock(module: Module, stack: ExitStack) -> Callable[[], None]:
     """Return a function whose first call takes the Lease, which is then held until the stack is closed.
 
-    So a run that finds nothing to do takes no Lease.
+    So a run that finds nothing to do takes no Lease. Later calls do nothing. The Lease is that in the operator's
+    namespace of the task's cluster, and is taken in check mode too. The function raises ModuleError if another run
+    holds the Lease.
     """
     return cache(lambda: stack.enter_context(hold_lock(module, module.client(), module.spec.operator_namespace, [])))
 
@@ -86,7 +91,11 @@ class _HeldLease:
     unreachable_until: float = 0.0  # the monotonic time until which the Lease is not checked, after a failed check
 
     def read(self) -> dict[str, Any]:
-        """Read and return the Lease, and note its new holder if this run no longer holds it."""
+        """Read and return the Lease, and note its new holder in ``successor`` if this run no longer holds it.
+
+        A missing Lease is returned as ``{"spec": {}}``. The successor of a missing or released Lease is ``nobody``.
+        Raises ApiError.
+        """
         lease = read_lease(self.client, self.namespace) or {"spec": {}}
         if (holder := lease["spec"].get("holderIdentity")) != self.run_id:
             self.successor = holder or "nobody"
@@ -95,8 +104,9 @@ class _HeldLease:
     def require(self) -> None:
         """Raise ModuleError if this run no longer holds the Lease.
 
-        The check passes if the control plane does not respond. Such a control plane gives the Lease to nobody else, and
-        must not stop the repair of a database.
+        This reads the Lease. The check passes if that fails or takes more than three seconds, and the Lease is then not
+        read for ten seconds. A control plane that does not respond gives the Lease to nobody else, and must not stop
+        the repair of a database.
         """
         if not self.successor and time.monotonic() >= self.unreachable_until:
             try:
@@ -118,7 +128,11 @@ class _HeldLease:
 
 @contextmanager
 def _keep_lease(lease: _HeldLease) -> Iterator[None]:
-    """Check the Lease before each write of the block, and renew it, because users choose how long a block waits."""
+    """Check the Lease before each write of the block, and renew it every five minutes in a background thread.
+
+    A write of any client raises ModuleError once the Lease is lost. The renewal is needed because users choose how long
+    a block waits. The Lease is neither acquired nor released here.
+    """
     ended = threading.Event()
     thread = threading.Thread(target=lease.renew_until, args=(ended,), daemon=True)
     thread.start()
@@ -158,7 +172,10 @@ def wait_for_helm(module: Module, client: Client, releases: list[str]) -> None:
 
 
 def _describe_helm_processes(client: Client, release: str) -> list[str]:
-    """Return a text such as ``process 123`` for each helm process on this host that works on this release."""
+    """Return a text such as ``process 123`` for each helm process on this host that works on this release.
+
+    Only processes that work on the cluster of ``client`` count.
+    """
     return [f"process {number}" for number in find_helm_processes(client, release)]
 
 
@@ -209,7 +226,10 @@ def find_interrupted_releases(
 
 
 def get_named_releases(lease: dict[str, Any] | None) -> set[str]:
-    """Return the Helm releases that the holder of the Lease changes, or that its last holder has not finished."""
+    """Return the Helm releases that the holder of the Lease changes, or that its last holder has not finished.
+
+    The names come from an annotation of the Lease. The set is empty if ``lease`` is None or has no such annotation.
+    """
     names = ((lease or {}).get("metadata") or {}).get("annotations", {}).get(RELEASES, "")
     return {name for name in names.split(",") if name}
 
@@ -286,7 +306,10 @@ def _lease_collection_path(namespace: str) -> str:
 
 
 def get_lease_minutes(lease: dict[str, Any] | None) -> int:
-    """Return the duration of the Lease in whole minutes, within which the Lease of a killed run expires."""
+    """Return the duration of the Lease in whole minutes, within which the Lease of a killed run expires.
+
+    This is the whole duration, and not the time that is left. It is 20 if ``lease`` is None or has no duration.
+    """
     return _get_duration(lease) // 60
 
 
@@ -312,7 +335,7 @@ def _make_lease(
 
 
 def _format_time(moment: datetime.datetime) -> str:
-    """Format a time in UTC with microseconds, as the field ``renewTime`` of a Lease needs it."""
+    """Format ``moment``, which must be in UTC, as ``2026-01-31T12:00:00.000000Z``, for ``renewTime`` of a Lease."""
     return moment.strftime("%Y-%m-%dT%H:%M:%S.%fZ")
 
 
@@ -340,7 +363,9 @@ def find_helm_processes(client: Client, release: str) -> list[int]:
 def _uses_cluster(folder: Path, client: Client) -> bool:
     """Check whether a helm process works on the client's cluster, by the variables that kubernetes.core sets.
 
-    ``folder`` is the folder of the process in ``/proc``.
+    ``folder`` is the folder of the process in ``/proc``. The result is False if its environment cannot be read, or
+    names another context. With the same context it is True, unless the kubeconfig of the process is known to have
+    another server, and does not have the same CA.
     """
     try:
         entries = (folder / "environ").read_bytes().decode(errors="replace").split("\0")

@@ -102,8 +102,8 @@ def make_role(name: str) -> dict[str, Any]:
 def find_differences(observed: dict[str, Any] | None, desired: dict[str, Any]) -> list[str]:
     """Return a line for each way in which the existing ClusterRole differs from the desired one.
 
-    ``observed`` is None if the role does not exist. Missing and surplus rules count, and so do an aggregation rule and
-    the labels of Helm.
+    ``observed`` is None if the role does not exist, and the only line then says so. Missing and surplus rules count,
+    and so do an aggregation rule and the labels of Helm.
     """
     if observed is None:
         return ["it does not exist"]

@@ -71,10 +71,11 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.etcd
 def run(module: Module[TakeoverSpec]) -> dict[str, Any]:
     """Create the Clusters of running databases again, and make them the owners of their objects.
 
-    The Clusters are created in the task's control plane, from the copies of them in the data planes. Returns
-    ``changed``, the databases that were ``created`` and ``taken_over`` as ``namespace/name``, and ``problems`` with the
-    reason for each database that the operator still does not manage. Raises ModuleError if the database of the options
-    ``namespace`` and ``name`` has such a problem. Other databases only cause a warning.
+    The Clusters are created in the task's control plane, from the copies of them in the data planes. The stand-in
+    Services that the lost control plane has left are deleted. Returns ``changed``, the databases that were ``created``
+    and ``taken_over`` as ``namespace/name``, and ``problems`` with the reason for each database that the operator still
+    does not manage. Raises ModuleError if the database of the options ``namespace`` and ``name`` has such a problem.
+    Other databases only cause a warning.
     """
     spec = module.spec
     contexts = Contexts(module.spec)

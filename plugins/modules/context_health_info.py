@@ -97,8 +97,8 @@ def run(module: Module[HealthSpec]) -> dict[str, Any]:
     """Observe all data planes until their verdicts are stable, and display the verdicts as a table.
 
     Returns ``verdicts``, ``quorums``, ``members``, ``marked``, ``not_checked``, ``samples`` and ``table``, as RETURN
-    describes them. A dead cluster is no error. Raises ModuleError if the options ``window`` and ``samples`` are too
-    small for a verdict.
+    describes them. This can create a temporary Pod in the control plane. A dead cluster is no error. Raises ModuleError
+    if the options ``window`` and ``samples`` are too small for a verdict.
     """
     require_long_observation(module.spec)
     health = observe_health(module)
@@ -110,7 +110,9 @@ def run(module: Module[HealthSpec]) -> dict[str, Any]:
 def _make_result(health: HealthReport) -> dict[str, Any]:
     """Turn a health report into the result of the module.
 
-    The table has the verdicts, and then the quorum of each database without each of its data planes that is not alive.
+    The keys are ``verdicts``, ``quorums``, ``members``, ``marked``, ``not_checked``, ``samples`` and ``table``.
+    ``quorums`` leaves out the databases whose members are unknown. The table has the verdicts, and then the quorum of
+    each database without each of its data planes that is not alive.
     """
     suspects = [context for context, verdict in health.verdicts.items() if verdict.verdict != rules.Health.ALIVE]
     quorums = {key: _calculate_quorums(health, key) for key, members in health.members.items() if members}
@@ -136,9 +138,10 @@ def _make_result(health: HealthReport) -> dict[str, Any]:
 
 
 def _calculate_quorums(health: HealthReport, key: str) -> dict[str, Any]:
-    """Return the quorum of the database ``key`` without each data plane, by the name of that data plane.
+    """Map each data plane to the quorum that the database ``key`` would have without it, as a dictionary.
 
-    The current quorum is under the empty name.
+    The current quorum is under the empty name. If the database has a coordinator, the weaker of the two quorums counts.
+    The result is empty if the members of the database or of its coordinator are unknown.
     """
     lost = {"": list[str](), **{context: [context] for context in health.verdicts}}
     quorums = {context: health.quorum_without(key, without) for context, without in lost.items()}

@@ -145,7 +145,10 @@ def _make_record(namespace: str, record: dict[str, Any]) -> dict[str, Any]:
 
 
 def _make_result(name: str, method: str) -> dict[str, Any]:
-    """Return the entry of one CRD in the result ``objects``. The ``method`` is ``apply`` or ``none``."""
+    """Return the dictionary for the CRD ``name`` in the result ``objects``, with the keys that RETURN describes.
+
+    ``method`` is ``apply`` or ``none``, and only the first counts as ``changed``.
+    """
     return {
         "api_version": "apiextensions.k8s.io/v1",
         "kind": "CustomResourceDefinition",

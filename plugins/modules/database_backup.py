@@ -168,9 +168,15 @@ def run(module: Module[BackupSpec]) -> dict[str, Any]:
 def _save_snapshot(
     module: Module[BackupSpec], database: Database, marked: Sequence[str], uids: Mapping[str, str]
 ) -> dict[str, Any]:
-    """Save a snapshot of a member that has the latest writes, then delete old backups, and return the result.
+    """Save a snapshot of an etcd in a folder or a store, delete old backups, and return the result of the module.
 
-    Members in the ``marked`` contexts are not used. ``uids`` has the recorded identity of each context.
+    The snapshot comes from a member that has the latest writes, and is not in one of the ``marked`` contexts. ``uids``
+    has the recorded identity of each context. This also deletes what interrupted backups have left, writes the new
+    backup into the record of backups, displays a summary, and warns of damaged or doubtful backups. Check mode writes
+    and deletes nothing.
+
+    The result has ``changed``, which is always true, ``backup``, ``location``, ``summary``, and the names of the
+    backups that are ``deleted`` and ``damaged``. Raises ModuleError or ApiError if no backup could be made.
     """
     spec = module.spec
     store = open_store(spec)
@@ -220,7 +226,8 @@ def _save_snapshot(
 def _note(module: Module[BackupSpec], backup: Backup, location: str, uids: Mapping[str, str]) -> None:
     """Write a finished backup into the record of backups in the control plane, so that ``status`` shows it.
 
-    That is only done if the control plane responds and has its recorded identity. An error is only a warning.
+    ``uids`` has the recorded identity of each context. Nothing happens if it lacks the control plane. If the control
+    plane has another identity or the write fails, there is only a warning.
     """
     contexts = Contexts(module.spec)
     try:
@@ -249,8 +256,9 @@ def _read_control_plane(
 ) -> tuple[Mapping[str, Any], Sequence[str], Mapping[str, Mapping[str, str]]]:
     """Return the Cluster of the database, the marked contexts, and the record of contexts.
 
-    A backup is possible without the control plane. The Cluster then comes from its copies in the data planes, and the
-    other two values are empty. Raises ModuleError if the data planes do not agree on a copy either.
+    A backup is possible without the control plane. If the control plane cannot be read or does not have the Cluster,
+    there is a warning. The Cluster then comes from its copies in the data planes, and the other two values are empty.
+    Raises ModuleError if the data planes do not agree on a copy either.
     """
     namespace = module.spec.operator_namespace
     try:

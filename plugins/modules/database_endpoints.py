@@ -151,8 +151,8 @@ def run(module: Module[EndpointsSpec]) -> dict[str, Any]:
 
     The tests can create temporary Pods. The control plane may be down: the Cluster then comes from its copies in the
     data planes. RETURN describes the result, whose key ``rendered`` has the configuration for clients that the option
-    ``render`` asks for. Raises ModuleError if that configuration would lead nowhere or lack addresses, so that clients
-    keep what they have.
+    ``render`` asks for. With the option ``directory``, the files for clients are written there. Raises ModuleError if
+    that configuration would lead nowhere or lack addresses, so that clients keep what they have.
     """
     spec = module.spec
     contexts = Contexts(spec)
@@ -208,7 +208,9 @@ def run(module: Module[EndpointsSpec]) -> dict[str, Any]:
 def _query_clusters(contexts: Contexts, spec: EndpointsSpec) -> ClusterFacts:
     """Read the control plane and all data planes in parallel, and return the facts of each context.
 
-    A context that fails or misses the deadline only has the key ``error``, with the reason.
+    The facts are a dictionary with ``uid`` and an empty ``error``. The control plane also has ``cluster``, ``marked``,
+    ``record`` and ``operator_pod``, and a data plane has its Services and members in ``by_engine``. A context that
+    fails or misses the deadline only has the key ``error``, with the reason.
     """
     clients = contexts.clients()
     # Credential plugins need time of their own. Their errors are reported with the first request.
@@ -225,9 +227,12 @@ def _query_clusters(contexts: Contexts, spec: EndpointsSpec) -> ClusterFacts:
 
 
 def _read_control_plane(client: Client, spec: EndpointsSpec) -> dict[str, Any]:
-    """Return what the control plane knows: the database's Cluster, the marks and the record of contexts.
+    """Read what the control plane knows about the database and the contexts, and return it as a dictionary.
 
-    The facts also have its identity as ``uid``, and the settings of the operator's Pods as ``operator_pod``.
+    ``cluster`` is the database's Cluster, or None if it does not exist. ``marked`` has the contexts that are disabled
+    in the operator, ``record`` the record of contexts, which may be empty, ``uid`` the control plane's identity, and
+    ``operator_pod`` the settings of the operator's Pods. ``error`` is always empty, because a failure raises ApiError
+    or ModuleError.
     """
     record = read_record(client, spec.operator_namespace) or {}
     operator_pod = get_pod_settings(list_operator_deployments(client, spec.operator_namespace))
@@ -239,8 +244,9 @@ def _read_control_plane(client: Client, spec: EndpointsSpec) -> dict[str, Any]:
 def _read_data_plane(client: Client, spec: EndpointsSpec) -> dict[str, Any]:
     """Return the identity of a data plane, and the Services and member samples that the database has there.
 
-    The engine is not known yet, so ``by_engine`` has an entry for each engine: the Services for clients as ``own``, the
-    peer Services or links as ``peers``, and the ``samples``.
+    The result has the identity as ``uid``, an empty ``error``, and ``by_engine``. The engine is not known yet, so
+    ``by_engine`` has an entry for each Engine object: the Services for clients as ``own``, the peer Services or links
+    as ``peers``, and the ``samples``.
     """
     uid = read_cluster_uid(client)
     by_engine = {
@@ -259,10 +265,11 @@ def _read_data_plane(client: Client, spec: EndpointsSpec) -> dict[str, Any]:
 def _complete_member_list(
     contexts: Contexts, data_planes: Mapping[str, dict[str, Any]], spec: EndpointsSpec, engine: Engine
 ) -> None:
-    """Ask the first member that responds for the member list, if the leader has not returned one.
+    """Add an etcd's member list to ``data_planes`` in place, if none of the samples of its members has one.
 
-    The list is added to the facts of that member's data plane as ``member_list``. Nothing is done for a
-    PostgreSQL, whose members always return the list.
+    The first member whose sample has no error is asked. The facts of its data plane get the list as ``member_list``,
+    which is empty if that request fails. Nothing is done if no member has responded, or for a PostgreSQL, whose members
+    always return the list.
     """
     answering = [
         (context, sample["pod"])
@@ -291,7 +298,11 @@ def _find_control_plane_problems(clusters: Mapping[str, Mapping[str, Any]], cont
 
 
 def _make_endpoint_result(member: rules.ReachableMember, protocols: Mapping[str, str]) -> dict[str, Any]:
-    """Return a member for the result ``endpoints``, with the protocol of each address and whether it was reached."""
+    """Return a copy of a member for the result ``endpoints``, with ``reached``, and a ``protocol`` in each address.
+
+    ``reached`` says whether the member was reached. ``protocols`` has the detected protocol of each ``host:port``. Any
+    other address gets the protocol that its scheme implies, such as ``tls, as advertised``.
+    """
     addresses = [
         {**address, "protocol": get_protocol(protocols, format_host_port(address), address["scheme"])}
         for address in member["addresses"]
@@ -333,7 +344,11 @@ def format_endpoints(
 def _format_address(
     address: Mapping[str, Any], protocols: Mapping[str, str], vantages: Sequence[str]
 ) -> tuple[str, str, str, str]:
-    """Return the table cells of an address: ``host:port``, its kind, the times from the vantages, and its protocol."""
+    """Return the table cells of an address: ``host:port``, its kind, the times from the vantages, and its protocol.
+
+    The times are one text such as ``host 1.2 ms, dp1 0.4 ms``, in the order of ``vantages``. Vantages that have not
+    reached the address are left out, and the text is ``nowhere`` if none has.
+    """
     target = format_host_port(address)
     reached = address["reached"]
     times = [f"{vantage} {reached[vantage]:.1f} ms" for vantage in vantages if reached.get(vantage) is not None]

@@ -55,8 +55,9 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.etcd
 def run(module: Module[KeepersSpec]) -> dict[str, Any]:
     """Create or update the keepers of the databases in the option ``databases``, and wait until they work.
 
-    Marked data planes are skipped. Returns ``changed``, and the ``objects`` that were written. Raises ModuleError if an
-    object belongs to somebody else, or if a keeper does not work in time.
+    Marked data planes are skipped, and so are databases whose Cluster is missing or being deleted. Returns ``changed``,
+    and the ``objects`` that were written. Raises ModuleError if an object belongs to somebody else, or if a keeper does
+    not work in time.
     """
     return update_keepers(module, read_named_databases(module.client(), module.spec.databases))
 

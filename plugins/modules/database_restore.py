@@ -104,11 +104,15 @@ _IN_USE = "restore.in_use"
 
 
 def run(module: Module[RestoreSpec]) -> dict[str, Any]:
-    """Restore the option ``backup`` into a database, or without it continue with the members that are left.
+    """Restore the option ``backup`` into an etcd, or without it let a database continue with the member that is left.
 
-    In check mode, with ``folder`` and without ``backup``, the available backups are displayed first. Returns the
-    engine's result with ``source``, ``revision``, ``given_up`` and ``summary``, and a ``diff``. Raises ModuleError if
-    the options do not fit together, or if the restore is refused.
+    Without ``backup``, the database can be an etcd or a PostgreSQL. The backups of a PostgreSQL are restored by the
+    module ``postgresql_cluster``, and are refused here. In check mode, with ``folder`` and without ``backup``, the
+    available backups are displayed first. There is a warning if a backup was restored into the coordinator of a
+    PostgreSQL.
+
+    Returns ``changed``, ``source``, ``revision``, ``given_up``, ``summary`` and ``diff``. Raises ModuleError if the
+    options do not fit together, or if the restore is refused.
     """
     spec = module.spec
     if spec.backup and spec.give_up:
@@ -139,7 +143,7 @@ def _require_unused_origin(module: Module[RestoreSpec], control: Client, target:
     """Raise ModuleError if the backup comes from another etcd than ``target``, and a PostgreSQL uses that etcd.
 
     The PostgreSQL would keep its coordinator, and not move to ``target``. The risk ``restore.in_use`` overrides this.
-    The origin is read from the name of the backup.
+    The origin is read from the name of the backup, so ``latest`` always passes. ``target`` is ``namespace/name``.
     """
     origin = "/".join(module.spec.backup.split("_")[:2])
     users = [cluster["metadata"]["name"] for cluster in list_dependents(control, origin)]
@@ -157,7 +161,9 @@ def _require_unused_origin(module: Module[RestoreSpec], control: Client, target:
 def _show_backups(module: Module[RestoreSpec], control: Client) -> None:
     """Display the usable backups of the database that this user can see, and the last backup that anybody made.
 
-    The last backup comes from the record of backups in the control plane. The database may have been deleted.
+    The table has the name, age and size of each backup in the folder or store, with the newest first. If they cannot be
+    listed, there is only a warning. The last backup comes from the record of backups in the control plane. The database
+    may have been deleted.
     """
     spec = module.spec
     database = choose_database(control.get(cluster_path(spec.namespace, spec.name)), spec)

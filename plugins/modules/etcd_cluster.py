@@ -176,9 +176,10 @@ def run(module: Module[EtcdSpec]) -> dict[str, Any]:
 
 
 def _correct_role_labels(module: Module[EtcdSpec], state: MembersState) -> dict[str, Any]:
-    """Correct the role labels that are wrong in this state of the members, and return ``changed``.
+    """Correct the role labels of the etcd's Pods if ``state`` shows a wrong one, and return ``{"changed": bool}``.
 
-    The phase of the Cluster says nothing about them, because an operator that misses labels does not update it either.
+    Marked data planes are skipped. The phase of the Cluster says nothing about the labels, because an operator that
+    misses labels does not update the phase either.
     """
     if not any(choose_new_role_label(sample) for sample in state.samples):
         return {"changed": False}
@@ -189,7 +190,8 @@ def _correct_role_labels(module: Module[EtcdSpec], state: MembersState) -> dict[
 def _await_members(module: Module[EtcdSpec], key: str, applied: dict[str, Any], before: MembersState) -> dict[str, Any]:
     """Write moved peer addresses into the member list, and wait until all members of the etcd work.
 
-    ``before`` is the state of the members at the start of the run. If nothing was changed, they are not asked again.
+    A member whose address has moved is restarted. ``before`` is the state of the members at the start of the run. If
+    nothing was changed, it serves as the first check.
 
     Returns the result ``applied`` with these changes added. Raises ModuleError if the etcd is not healthy after the
     timeout, except in check mode.
@@ -214,7 +216,10 @@ def _await_members(module: Module[EtcdSpec], key: str, applied: dict[str, Any], 
 
 
 def _make_members_spec(spec: EtcdSpec) -> MembersSpec:
-    """Return the options with which the members of this etcd are read, and awaited together with their Cluster."""
+    """Return the options for ``check_members`` that wait for this etcd's members and for the phase of its Cluster.
+
+    The checks are two seconds apart. All other options that both specs have are copied from ``spec``.
+    """
     return derive(MembersSpec, spec, wait=True, wait_phase=True, wait_sleep=2.0)
 
 

@@ -157,9 +157,9 @@ def read_database(spec: ServicesSpec) -> tuple[Database, bool]:
 def _plan_peer_changes(module: Module[ServicesSpec], client: Client, database: Database) -> list[Change]:
     """Return the changes that open or close the client port on the peer Services in this data plane.
 
-    The port is opened because the members advertise that address to clients. On a load balancer on the internet, it is
-    only opened if that risk is accepted. Otherwise there is a warning, and a port that this collection has opened is
-    closed.
+    Nothing is written. The list is empty for a release series of KubeBlocks that does not keep additional ports. The
+    port is opened because the members advertise that address to clients. On a load balancer on the internet, it is only
+    opened if that risk is accepted. Otherwise there is a warning, and a port that this collection has opened is closed.
     """
     if not database.series.keeps_ports:
         return []

@@ -129,7 +129,8 @@ def run(module: Module[ReleaseLockSpec]) -> dict[str, Any]:
 def _check_or_release(module: Module[ReleaseLockSpec], client: Client, namespace: str, run_id: str) -> None:
     """Check that this run has not lost the Lease while Helm worked, and release it unless ``state`` is ``held``.
 
-    Raises ModuleError if another run holds the Lease, and with ``held`` also if nobody does.
+    A released Lease keeps the names of those releases in the option ``releases`` that are still pending, so that the
+    next run may clear them. Raises ModuleError if another run holds the Lease, and with ``held`` also if nobody does.
     """
     holder = (read_lease(client, namespace) or {"spec": {}})["spec"].get("holderIdentity")
     is_needed = module.spec.state == "held"
@@ -142,10 +143,14 @@ def _check_or_release(module: Module[ReleaseLockSpec], client: Client, namespace
 def _lock(
     module: Module[ReleaseLockSpec], client: Client, namespace: str, releases: list[str], run_id: str
 ) -> list[dict[str, Any]]:
-    """Acquire the Lease, clear the releases that are interrupted or failed, and return Helm's records of them.
+    """Acquire the Lease, clear those of ``releases`` that are interrupted or failed, and return Helm's records of them.
 
-    Raises ModuleError if a release is pending, but not because a run of this collection was interrupted. Check mode
-    writes nothing.
+    This first waits for helm processes of a killed run. To clear a release means to change Helm's records so that the
+    next upgrade can run. Each returned record has ``name``, ``namespace``, ``status``, ``revision`` and ``secret``, as
+    they were before. Check mode neither waits nor writes, and returns what it would clear.
+
+    Raises ModuleError if another run holds the Lease, or if a release is pending, but not because a run of this
+    collection was interrupted.
     """
     if not module.check_mode:
         wait_for_helm(module, client, releases)

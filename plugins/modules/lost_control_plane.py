@@ -123,7 +123,11 @@ def _find_obstacles(clients: Mapping[str, Client], namespace: str) -> list[str]:
 
 
 def _list_permissions(namespace: str) -> list[Permission]:
-    """Return the permissions in a data plane that replacing the control plane needs, besides those of ``site``."""
+    """Return the permissions in a data plane that replacing the control plane needs, besides those of ``site``.
+
+    They allow to create and delete ServiceAccounts in ``namespace``, and to list and patch the kinds of objects that
+    databases have, in all namespaces.
+    """
     needed = make_permissions("", "serviceaccounts", ("create", "delete"), namespace=namespace)
     for kind, api_version in KINDS.items():
         resource = collection_path(api_version, kind).rpartition("/")[2]
@@ -132,10 +136,11 @@ def _list_permissions(namespace: str) -> list[Permission]:
 
 
 def _detach(client: Client, namespace: str, spec: LostControlPlaneSpec) -> None:
-    """Create the operator's ServiceAccount in a data plane again, and remove the annotation of its control plane.
+    """Delete and create the operator's ServiceAccount in a data plane, and remove the annotation of its control plane.
 
-    All tokens of the old ServiceAccount end with it. The annotation is removed last, so that the next run repeats the
-    work of a killed run. ``namespace`` is the API path of the operator's namespace.
+    All tokens of the old ServiceAccount end with it, and the new one keeps only its labels. ``namespace`` is the API
+    path of the operator's namespace, which has the annotation. The annotation is removed last, so that the next run
+    repeats the work of a killed run.
     """
     account = service_account_path(spec.operator_namespace, spec.service_account)
     existing = client.get(account)

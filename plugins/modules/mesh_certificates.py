@@ -107,9 +107,11 @@ _KEEP = {"helm.sh/resource-policy": "keep"}
 def run(module: Module[MeshCertificatesSpec]) -> dict[str, Any]:
     """Copy the mesh's CA to the task's cluster, and with the option ``managed`` sign its mesh API certificates.
 
-    If the control plane has no CA yet, it first gets that of the data planes, or a new one. Returns ``changed``,
-    ``objects``, the CA's ``fingerprint``, and as ``renewed`` the reason for each certificate that was signed. Raises
-    ModuleError and writes nothing to the task's cluster if the CAs differ, or if the CA cannot sign.
+    If the control plane has no CA yet, it first gets that of the data planes, or a new one. With ``managed``, only the
+    control plane's own cluster has the CA's private key, which is removed from any other. Secrets that Helm owns are
+    annotated so that Helm keeps them. Returns ``changed``, ``objects``, the CA's ``fingerprint``, and as ``renewed``
+    the reason for each certificate that was signed. Raises ModuleError and writes nothing to the task's cluster if the
+    CAs differ, or if the CA cannot sign.
     """
     require_cryptography()
     spec = module.spec
@@ -179,6 +181,7 @@ def plan_ca_copy(namespace: str, ca: SecretData, own_ca: SecretData, *, needs_ke
         return []
 
     def make_patch(key: bytes | None) -> dict[str, Any]:
+        """Return a merge patch for the CA's Secret that sets its private key, or deletes the key if ``key`` is None."""
         metadata = {"namespace": namespace, "name": CA_SECRET}
         data = {"ca.key": None if key is None else base64.b64encode(key).decode()}
         return {"apiVersion": "v1", "kind": "Secret", "metadata": metadata, "data": data}
@@ -187,10 +190,12 @@ def plan_ca_copy(namespace: str, ca: SecretData, own_ca: SecretData, *, needs_ke
 
 
 def _read_or_create_ca(module: Module[MeshCertificatesSpec], client: Client) -> tuple[SecretData, list[Change]]:
-    """Return the CA of the mesh, and the change that has saved it in the control plane, if this call did that.
+    """Return the mesh's CA from the control plane, where it is first saved if it is missing, and a list of changes.
 
-    If the control plane has no CA, it gets that of the data planes, or else a new one. Check mode only plans that
-    change. Raises ModuleError if the CA cannot sign.
+    The CA is the data of its Secret, with ``ca.crt`` and ``ca.key`` as bytes. A control plane without a CA gets that of
+    the data planes, or else a new one. The list then has that one change, which check mode only plans, and is otherwise
+    empty. Raises ModuleError if the CA cannot sign, or if none can be chosen because data planes do not respond or do
+    not agree.
     """
     namespace = module.spec.namespace
     control_plane = _make_control_plane_client(module)
@@ -259,7 +264,8 @@ def _make_control_plane_client(module: Module[MeshCertificatesSpec]) -> Client:
 def _read_cas(module: Module[MeshCertificatesSpec], client: Client) -> dict[str, SecretData]:
     """Return the data of the CA's Secret in each data plane of the mesh, which is empty where there is none.
 
-    Raises ModuleError unless all of them respond, because a new CA may only be created if none has one.
+    The keys are inventory hosts. ``client`` is used for the task's own cluster. Raises ModuleError unless all of them
+    respond, because a new CA may only be created if none has one.
     """
     spec = module.spec
     contexts = Contexts(spec, by="name")
@@ -280,8 +286,10 @@ def _read_cas(module: Module[MeshCertificatesSpec], client: Client) -> dict[str,
 def _choose_ca(spec: MeshCertificatesSpec, answers: Mapping[str, SecretData]) -> SecretData:
     """Return the CA that the data planes already have, or an empty dictionary if none has one.
 
-    Raises ModuleError if they have different CAs. It also does if too few of them have the CA and the risk
-    ``mesh.existing_ca`` is not accepted, because a single data plane could then decide whom all clusters trust.
+    ``answers`` has the data of the CA's Secret by inventory host. The result has ``ca.crt``, and ``ca.key`` if any data
+    plane has the private key. Raises ModuleError if they have different CAs. It also does if too few of them have the
+    CA and the risk ``mesh.existing_ca`` is not accepted, because a single data plane could then decide whom all
+    clusters trust.
     """
     cas = {name: ca for name, ca in answers.items() if ca}
     versions = list_versions({name: ca.get("ca.crt", b"").strip().decode(errors="replace") for name, ca in cas.items()})
@@ -316,7 +324,10 @@ def _make_secret(namespace: str, name: str, files: SecretData, *, kind: str = "O
 
 
 def _get_control_plane_uid(module: Module[MeshCertificatesSpec]) -> str:
-    """Return the identity that the control plane must have: that of the option, or else the verified one."""
+    """Return the identity that the control plane must have: the option ``control_plane_uid``, or the verified one.
+
+    No cluster is asked. The result is "" if neither is known.
+    """
     return module.spec.control_plane_uid or module.uids.get(Contexts(module.spec).control, "")
 
 

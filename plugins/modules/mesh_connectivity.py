@@ -170,7 +170,8 @@ def run(module: Module[ConnectivitySpec]) -> dict[str, Any]:
 def _run_tests(spec: ConnectivitySpec, sites: Mapping[str, MeshSite]) -> list[mesh_checks.Result]:
     """Start a Pod in each cluster, let each test its connections to the others, and return all results.
 
-    ``sites`` are by their names in the mesh. If a Pod does not start or answer, its tests fail with that reason.
+    ``sites`` are by their names in the mesh. If a Pod does not start or answer, its tests fail with that reason. The
+    Pods and their Services are deleted before this returns.
     """
     name_format = f"connectivity-{uuid.uuid4().hex[:8]}-{{}}"
     with ExitStack() as stack:
@@ -200,7 +201,8 @@ def _start_pod(
     """Create the test Pod and the global Services in one cluster, and return the running Pod.
 
     All clusters get the same Services: one with the Pods of all clusters, and one for the Pod of each cluster.
-    ``name_format`` makes their names from a suffix. They are deleted with the Pod when ``stack`` is closed.
+    ``name_format`` makes their names from a suffix. They are deleted with the Pod when ``stack`` is closed. Raises
+    ModuleError if the cluster does not have its recorded identity, or if the Pod does not start.
     """
     client = site.client
     namespace = spec.operator_namespace

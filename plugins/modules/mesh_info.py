@@ -121,6 +121,7 @@ def run(module: Module[MeshInfoSpec]) -> dict[str, Any]:
     result: dict[str, Any] = {}
 
     def missing() -> list[str]:
+        """Read the mesh, update ``result`` with its state, and return a line for each problem of a connection."""
         links, state = read_mesh(spec)
         result.update(state)
         return [f"{link.source} -> {link.target}: {problem}" for link in links for problem in _list_missing(link, spec)]
@@ -173,7 +174,7 @@ def read_mesh(spec: MeshInfoSpec) -> tuple[list[MeshLink], dict[str, Any]]:
 
 
 def _describe_broken(links: Sequence[MeshLink]) -> list[Finding]:
-    """Return one warning that names the connections with problems, or none if there are none."""
+    """Return a list with one warning that names the connections with problems, or an empty list if there are none."""
     ends = [f"{link.source} -> {link.target}" for link in links if link.problems]
     if not ends:
         return []
@@ -191,9 +192,10 @@ def _describe_lost_nodes(facts: Mapping[str, MeshState]) -> list[Finding]:
 
 
 def _describe_overdue(facts: Mapping[str, MeshState], now: float) -> list[Finding]:
-    """Return one failure if a mesh certificate that this collection has issued is in the last quarter of its life.
+    """Return a list with one failure if a mesh certificate of this collection is in the last quarter of its life.
 
-    ``now`` is in seconds since the epoch.
+    The finding names the clusters that have such a certificate. Without any, the list is empty. ``facts`` are by
+    inventory host, and ``now`` is in seconds since the epoch.
     """
     names = [name for name, state in facts.items() if 0 < state.get("overdue", 0) <= now]
     if not names:
@@ -206,7 +208,8 @@ def _describe_overdue(facts: Mapping[str, MeshState], now: float) -> list[Findin
 def _describe_certificates(facts: Mapping[str, MeshState]) -> list[Finding]:
     """Return a warning for each certificate of the mesh that expires within 30 days, and so was not renewed in time.
 
-    All clusters may disconnect when the certificates expire.
+    Certificates that have expired count too, and those whose end is unknown are skipped. All clusters may disconnect
+    when the certificates expire.
     """
     cure = (
         "With cluster_mesh_certificates: managed, run site. Otherwise check the CronJob "

@@ -175,6 +175,7 @@ def run(module: Module[MeshPeersSpec]) -> dict[str, Any]:
     disconnected_names, undecided = ([], lost) if is_connecting else (lost, [])
 
     def update(name: str) -> tuple[list[Change | Removal], bool]:
+        """Update one cluster's peer lists, and return the changes and whether its release lacks a returned peer."""
         client = contexts.client(name)
         steps = _plan_changes(client, disconnected_names, list(names.values()), undecided)
         if steps and not module.check_mode:
@@ -224,7 +225,10 @@ def _add_warnings(
 
 
 def _is_outdated(client: Client, returned: Sequence[str]) -> bool:
-    """Return whether Cilium's Helm release lacks one of the ``returned`` peers, and so does not know its addresses."""
+    """Return whether Cilium's Helm release lacks one of the ``returned`` peers, and so does not know its addresses.
+
+    ``returned`` has names in the mesh. The result is False if the cluster has no Cilium, or its version is unknown.
+    """
     cilium = read_cilium(client)
     if not cilium or not cilium["version"]:
         return False
@@ -259,14 +263,15 @@ def _plan_changes(
 
 
 def _read_entries(client: Client, name: str) -> SecretData:
-    """Return the data of a Secret in Cilium's namespace, still in base64, or nothing if it does not exist."""
+    """Return the data of a Secret in Cilium's namespace, still in base64, or an empty dictionary if it is missing."""
     return dict((client.get(f"{_SECRETS}/{name}") or {}).get("data") or {})
 
 
 def _find_outdated_pods(client: Client, disconnected: str) -> dict[str, str]:
-    """Return the Pods of Cilium that were not made to reload the current peer list, each with its annotation.
+    """Map the name of each Pod of Cilium that was not made to reload the current peer list to its annotation.
 
-    The annotation of these Pods differs from ``disconnected``, the names of the disconnected peers joined by commas.
+    These are the Pods whose annotation differs from ``disconnected``, the names of the disconnected peers joined by
+    commas. A missing annotation counts as "".
     """
     pods = [pod for program in PEER_APPS for pod in client.list(_PODS, labels=f"k8s-app={program}")]
     annotations = {
@@ -279,7 +284,8 @@ def _find_outdated_pods(client: Client, disconnected: str) -> dict[str, str]:
 def _apply(client: Client, steps: PeerChanges) -> None:
     """Write the new peer lists to one cluster, and annotate Cilium's Pods so that they reload the lists.
 
-    Removed entries are saved first and forgotten last, so that the next run finds them if this run is killed.
+    Removed entries are saved in a Secret first and forgotten last, so that the next run finds them if this run is
+    killed. That Secret is deleted when it has no entry left.
     """
     before, after = steps.kept
     if after.items() - before.items():

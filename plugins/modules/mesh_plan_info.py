@@ -220,8 +220,9 @@ def get_known_addresses(cluster: str, ciliums: Sequence[Mapping[str, Any] | None
 def _query_clusters(spec: MeshPlanSpec, contexts: Contexts) -> tuple[ClusterFacts, list[str], list[str]]:
     """Return the facts of each cluster in the mesh, the marked hosts, and the disconnected hosts.
 
-    A marked cluster is only queried if it has returned, and is left out if that fails. Nothing is written there, but
-    the other clusters need its addresses.
+    The facts are by inventory host. Those of an unmarked cluster that cannot be read have the key ``problem``. A marked
+    cluster is only queried if it has returned, and is left out if that fails. Nothing is written there, but the other
+    clusters need its addresses.
     """
     control_plane = contexts.client(contexts.control)
     members = list_mesh_contexts(contexts)

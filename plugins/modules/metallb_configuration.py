@@ -187,6 +187,7 @@ def _wait_for_webhook(module: Module[MetallbSpec], client: Client, changes: Sequ
     timeout = module.spec.wait_timeout
 
     def refused() -> list[str]:
+        """Try the changes as a dry run, and return why the webhook is not ready, or raise ModuleError if it refuses."""
         problems: list[ApiError] = []
         for change in changes:
             try:
@@ -211,7 +212,10 @@ def _wait_for_webhook(module: Module[MetallbSpec], client: Client, changes: Sequ
 
 
 def _read_check_times(client: Client, namespace: str) -> dict[str, str]:
-    """Return when the controller and each speaker last checked the configuration, by ConfigurationState."""
+    """Map the name of each ConfigurationState to when the controller or a speaker last checked the configuration.
+
+    The time is the latest ``lastTransitionTime`` as text, or "" if there is none.
+    """
     states = client.list(f"/apis/{V1}/namespaces/{namespace}/configurationstates")
     return {state["name"]: state["at"] for state in map(_parse_state, states)}
 
@@ -228,6 +232,7 @@ def _wait_until_valid(module: Module[MetallbSpec], client: Client, before: Mappi
     states: list[dict[str, str]] = []
 
     def missing() -> list[str]:
+        """Read the states into ``states``, and return a line for each component that has not accepted the change."""
         answer = client.get(path)
         states[:] = [_parse_state(item) for item in answer["items"]] if answer else []
         return _list_missing(states, before if time.monotonic() - began < _SETTLE_SECONDS else {}) if answer else []
@@ -244,7 +249,8 @@ def _wait_until_valid(module: Module[MetallbSpec], client: Client, before: Mappi
 def _list_missing(states: Sequence[Mapping[str, str]], before: Mapping[str, str]) -> list[str]:
     """Return a line for each component of MetalLB that has not found the new configuration valid yet.
 
-    A state whose time is still that in ``before`` counts as not checked.
+    A state whose time is still that in ``before`` counts as not checked. There is also a line if the controller has no
+    state yet.
     """
     missing = [
         f"{state['name']} has not checked it yet" for state in states if before.get(state["name"]) == state["at"]
@@ -289,7 +295,11 @@ def _read_pools(client: Client, namespace: str) -> dict[str, dict[str, Any]]:
 
 
 def _sum_addresses(item: Mapping[str, Any], what: str) -> int:
-    """Return how many IPv4 and IPv6 addresses of a pool are ``assigned`` or ``available``, as ``what`` says."""
+    """Return how many IPv4 and IPv6 addresses of a pool are ``assigned`` or ``available``, as ``what`` says.
+
+    The result is the sum for both families, from the status of the IPAddressPool ``item``. A missing number counts as
+    0.
+    """
     status = item.get("status", {})
     return sum(int(status.get(f"{what}IPv{version}", 0)) for version in (4, 6))
 

@@ -79,9 +79,11 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.inst
 def run(module: Module[DriftSpec]) -> dict[str, Any]:
     """Compare each of the option ``definitions`` with its object in the cluster, and return those that differ.
 
-    Returns the ``drifted`` definitions, those of them that are ``applicable`` in check mode, the ``differences`` in
-    words, and with ``contexts`` the ``identity`` of the cluster. Raises ModuleError for a kind that is not supported,
-    and if an existing binding has another ``roleRef``, which cannot be changed.
+    Nothing is written. With the option ``name_control_plane``, the definition of the operator's namespace first gets
+    the control plane's identity as an annotation. Returns the ``drifted`` definitions, those of them that are
+    ``applicable`` in check mode, the ``differences`` in words, and with ``contexts`` the ``identity`` of the cluster.
+    Raises ModuleError for a kind that is not supported, and if an existing binding has another ``roleRef``, which
+    cannot be changed.
     """
     client = module.client()
     definitions = module.spec.definitions

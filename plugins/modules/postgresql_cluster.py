@@ -146,7 +146,9 @@ def _create(module: Module[PostgresqlSpec], lock: Callable[[], object], opener: 
     """Create a PostgreSQL that has no Cluster yet, empty or from a backup, and wait until it serves clients.
 
     Returns the result of the module. ``lock`` takes the Lease for the rest of the task, and ``opener`` opens the
-    coordinator.
+    coordinator. The Lease is held while the Cluster is created. Check mode only plans, and does not wait. Raises
+    ModuleError if the request is refused, if another run has just created the Cluster, or if the database does not work
+    in time.
     """
     spec = module.spec
     control = module.client()

@@ -179,13 +179,20 @@ def _check_former_members(spec: PreflightSpec, facts: Mapping[str, ContextFacts]
 
 
 def _list_new_data_planes(contexts: Sequence[ContextSpec], facts: Mapping[str, Mapping[str, Any]]) -> list[str]:
-    """Return the inventory hosts of the data planes that the operator does not use yet."""
+    """Return the inventory hosts of the data planes that the operator does not use yet.
+
+    If ``facts`` do not say which contexts the operator uses, as when the control plane was not read, all data planes
+    are returned.
+    """
     in_use = {context for context_facts in facts.values() for context in context_facts.get("operator_contexts", [])}
     return [each.name for each in contexts if each.plane == "data" and each.context not in in_use]
 
 
 def _select_public_facts(facts: Mapping[str, Any]) -> dict[str, Any]:
-    """Return the facts of a context or a vantage without those that the report leaves out."""
+    """Return a copy of the facts of a context or a vantage without the keys in ``_PRIVATE_FACTS``.
+
+    The report leaves those facts out because they are long, or because the findings contain them.
+    """
     return {key: value for key, value in facts.items() if key not in _PRIVATE_FACTS}
 
 

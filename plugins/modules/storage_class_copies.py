@@ -65,8 +65,9 @@ _OF_THE_ORIGINAL = ("storageclass.", "kubectl.kubernetes.io/", "meta.helm.sh/", 
 def run(module: Module[StorageClassesSpec]) -> dict[str, Any]:
     """Copy each StorageClass in the option ``classes`` to its new name in the task's cluster.
 
-    A copy that differs from its original is deleted and created again. Returns ``changed`` and ``objects``. Raises
-    ModuleError if an original is missing, or if a class with the name of a copy belongs to somebody else.
+    ``classes`` maps the name of each copy to that of its original. An entry with the same name twice is skipped. A copy
+    that differs from its original is deleted and created again. Returns ``changed`` and ``objects``. Raises ModuleError
+    if an original is missing, or if a class with the name of a copy belongs to somebody else.
     """
     client = module.client()
     pairs = [(str(name), str(original)) for name, original in module.spec.classes.items() if name != original]
@@ -98,7 +99,11 @@ def _make_copy(client: Client, name: str, original: str) -> dict[str, Any]:
 
 
 def _reduce(body: Mapping[str, Any]) -> dict[str, Any]:
-    """Return a StorageClass with only the annotations that a copy should have as its metadata."""
+    """Return a copy of a StorageClass whose metadata has nothing but the annotations that a copy should have.
+
+    The name and the labels are dropped, and so are the annotations of kubectl, Helm and Argo CD, and the one that makes
+    a class the default. All fields outside the metadata stay.
+    """
     annotations = body["metadata"].get("annotations") or {}
     kept = {key: value for key, value in annotations.items() if not key.startswith(_OF_THE_ORIGINAL)}
     return {**body, "metadata": {"annotations": kept}}

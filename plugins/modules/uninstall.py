@@ -119,10 +119,12 @@ def run(module: Module[UninstallSpec]) -> dict[str, Any]:
 
 
 def _remove(module: Module[UninstallSpec], plan: Plan) -> dict[str, Exception]:
-    """Carry out the levels of the plan one after the other, each in all clusters at once.
+    """Delete what the plan has, level by level up to the option ``level``, each level in all clusters at once.
 
-    Returns the error of each host that failed. Such a host is left out of the later steps. An error while the databases
-    or the operator are removed from the control plane is raised instead.
+    The databases and the operator are removed first, under the Lease. The remains of a PostgreSQL are only deleted if
+    no data plane has failed by then. Returns the exception of each host that failed, by host. Such a host is left out
+    of the later steps. An error while the databases, their remains or the operator are removed through the control
+    plane is raised instead.
     """
     spec = module.spec
     errors = dict[str, Exception]()
@@ -134,6 +136,7 @@ def _remove(module: Module[UninstallSpec], plan: Plan) -> dict[str, Exception]:
     everywhere = data | ({Contexts(spec, by="name").control: control} if control else {})
 
     def run_in(removers: Mapping[str, Remover], step: Callable[[Remover], None]) -> None:
+        """Call ``step`` in parallel for each host that has not failed yet, and add the new failures to ``errors``."""
         names = [name for name in removers if name not in errors]
         errors.update(query_all(names, lambda name: step(removers[name]), 10 * spec.wait_timeout)[1])
 

@@ -14,7 +14,11 @@ ONCE = "kubeblocks_accept_once"
 
 
 def parse_ids(value: Any) -> list[str]:
-    """Return the ids in a list, or in a text with commas between them. Raises TypeError for any other value."""
+    """Return the ids in a list, or in a text with commas between them, as strings without surrounding spaces.
+
+    None and other empty values give an empty list, and a number gives one id. Raises TypeError for any other value,
+    such as a dictionary.
+    """
     return [str(each).strip() for each in check_type_list(value or [])]
 
 

@@ -86,6 +86,10 @@ class InProcess(ActionBase):  # type: ignore[misc]
     def _read_inventory(self, task_vars: dict[str, Any]) -> dict[str, Any]:
         """Return the module's options that the task does not set, and for which the inventory has a value.
 
+        The result maps the name of each option to its value. Besides the options that have a variable, it can have
+        ``context`` and ``kubeconfig`` of the host, ``accept`` and ``contexts``. The last is left out if the task names
+        a context that the inventory does not have. Raises AnsibleActionFail for a mistake in the accepted ids.
+
         The name of a database never comes from a variable: a task that restores or deletes must say which it means.
         """
         declared = {name: each for name, each in list_options(self.SPEC).items() if name not in self._task.args}
@@ -108,7 +112,12 @@ class InProcess(ActionBase):  # type: ignore[misc]
         return options
 
     def _read_variables(self, declared: Mapping[str, Option], task_vars: dict[str, Any]) -> dict[str, Any]:
-        """Return the value of each of these options whose variable is set, or whose key is in the task's ``entry``."""
+        """Map the name of each of these options to its value in the task's ``entry``, or else in its variable.
+
+        Only an option that can be set for each database is looked up in ``entry``. A nested record becomes a
+        dictionary, which is read in the same way. An option is left out if its value is missing or None, and with
+        ``omits_empty`` also if its value is empty or zero.
+        """
         entry = self._task.args.get("entry") or {}
         options = {}
         for name, option in declared.items():
@@ -127,7 +136,8 @@ class InProcess(ActionBase):  # type: ignore[misc]
     def _read_accepted(self, task_vars: dict[str, Any]) -> list[str]:
         """Return the ids of the findings that are accepted for this run, or raise AnsibleActionFail for a mistake.
 
-        The playbooks of this collection have checked the same before, but a role can also run without them.
+        The ids are those in ``kubeblocks_accept``, followed by those in ``kubeblocks_accept_once``. The playbooks of
+        this collection have checked the same before, but a role can also run without them.
         """
         lasting = parse_ids(self._templar.template(task_vars.get(LASTING)))
         once = parse_ids(self._templar.template(task_vars.get(ONCE)))

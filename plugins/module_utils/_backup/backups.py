@@ -18,38 +18,66 @@ LATEST = "latest"
 
 
 class BackupStore(Protocol):
-    """Describe a place that keeps the files of backups: a folder of this host, or a bucket in a store.
+    """Define the interface of a place that keeps the files of backups: a folder of this host, or a bucket in a store.
 
-    Each file appears under its name only when it is complete. The methods raise ModuleError.
+    The methods here have no code: ``Folder`` and ``Bucket`` implement them. Each file appears under its name only when
+    it is complete. The methods raise ModuleError.
     """
 
     @property
     def location(self) -> str:
-        """Return the path of the folder or the URL of the bucket, for messages."""
+        """Return the path of the folder or the URL of the bucket, for messages.
+
+        This is only the interface, which ``Folder`` and ``Bucket`` implement.
+        """
 
     def list_sizes(self) -> dict[str, int]:
-        """Return the size in bytes of each file, by its name."""
+        """Return the size in bytes of each file, by its name.
+
+        This is only the interface, which ``Folder`` and ``Bucket`` implement.
+        """
 
     def read(self, name: str) -> bytes:
-        """Return the content of a small file, which is empty if the file does not exist."""
+        """Return the content of a small file, which is empty if the file does not exist.
+
+        This is only the interface, which ``Folder`` and ``Bucket`` implement.
+        """
 
     def write(self, name: str, data: bytes) -> None:
-        """Write a small file, or replace it."""
+        """Write a small file, or replace it.
+
+        This is only the interface, which ``Folder`` and ``Bucket`` implement.
+        """
 
     def prepare(self, name: str) -> Path:
-        """Create an empty temporary file on this host for the content of the file ``name``, and return its path."""
+        """Create an empty temporary file on this host for the content of the file ``name``, and return its path.
+
+        This is only the interface, which ``Folder`` and ``Bucket`` implement.
+        """
 
     def add(self, source: Path, name: str) -> None:
-        """Keep the finished temporary file ``source``, which ``prepare`` has created, as the file ``name``."""
+        """Keep the finished temporary file ``source``, which ``prepare`` has created, as the file ``name``.
+
+        This is only the interface, which ``Folder`` and ``Bucket`` implement.
+        """
 
     def fetch(self, name: str) -> Path:
-        """Return a path on this host with the content of a file. Call ``discard`` when it is no longer needed."""
+        """Return a path on this host with the content of a file. Call ``discard`` when it is no longer needed.
+
+        This is only the interface, which ``Folder`` and ``Bucket`` implement.
+        """
 
     def discard(self, name: str) -> None:
-        """Delete the temporary file that ``prepare`` or ``fetch`` has created for this name, if there is one."""
+        """Delete the temporary file that ``prepare`` or ``fetch`` has created for this name, if there is one.
+
+        This is only the interface, which ``Folder`` and ``Bucket`` implement.
+        """
 
     def delete(self, name: str) -> None:
-        """Delete a file and its temporary file, as far as they exist."""
+        """Delete a file and its temporary file, as far as they exist.
+
+        This is only the interface, which ``Folder`` and ``Bucket`` implement.
+        """
 
 
 def open_store(spec: StoreSpec) -> BackupStore:
@@ -65,7 +93,8 @@ def list_backups(store: BackupStore, database: str) -> tuple[list[Backup], dict[
     """Read the manifests of a database's backups, including the backups that are not complete.
 
     ``database`` is the result of ``make_database_key``. Returns the backups, the oldest first, and the size in bytes of
-    each file in that place, by its name. Raises ModuleError.
+    each file in that place, by its name. Manifests that are invalid, or that this collection did not write, are skipped
+    without an error. Raises ModuleError.
     """
     sizes = store.list_sizes()
     parsed = [parse_manifest(name, store.read(name)) for name in select_manifests(sizes, database)]

@@ -45,5 +45,8 @@ def describe_last_backups(control: Client, namespace: str) -> dict[str, str]:
 
 
 def describe_age(backup: Backup) -> str:
-    """Return the time since a backup began, as a text for people."""
+    """Return the time since a backup began, as a text such as ``3 minutes`` or ``1.5 days``.
+
+    A backup that began in the future has the age ``0 minutes``.
+    """
     return describe_duration(max(0.0, (datetime.now(UTC) - backup.began).total_seconds()))

@@ -106,7 +106,10 @@ def _read_configured_peers(client: Client, namespace: str) -> list[str]:
 
 
 def _read_certificate_days(client: Client, namespace: str) -> dict[str, float | None]:
-    """Map each Secret of the mesh API to the days until its certificate expires, or to None if it has none."""
+    """Map each Secret of the mesh API to the days until its certificate expires, or to None if it has none.
+
+    The value is also None if the certificate cannot be parsed, and negative if the certificate has expired.
+    """
     secrets = {name: read_secret(client, namespace, name) for name in _CERTIFICATE_SECRETS}
     return {name: get_days_left(files.get("tls.crt", b"")) for name, files in secrets.items()}
 
@@ -124,7 +127,11 @@ def read_overdue_time(client: Client, namespace: str) -> float:
 
 
 def _query_agent(client: Client, pod: Mapping[str, Any], now: datetime.datetime, timeout: float) -> PodState:
-    """Ask one agent of Cilium for its peers, nodes, tunnels and probes, or return why it cannot be asked."""
+    """Ask one agent of Cilium for its peers, nodes, tunnels and probes, and return them as a PodState.
+
+    If the Pod is not Ready or a command fails, the state has only the name of the Pod and the ``problem``. The ages of
+    the probes are counted up to ``now``.
+    """
     state = _make_empty_state(pod)
     if state["problem"]:
         return state
@@ -143,7 +150,11 @@ def _query_agent(client: Client, pod: Mapping[str, Any], now: datetime.datetime,
 
 
 def _query_kvstoremesh(client: Client, pod: Mapping[str, Any], timeout: float) -> PodState:
-    """Ask one Pod of kvstoremesh for the state of its peers, with a diagnosis for each peer that is not ready."""
+    """Ask one Pod of kvstoremesh for the state of its peers, and return a PodState with them in ``clusters``.
+
+    For a peer that is not ready, a diagnosis is run, whose errors replace the ``status`` of the peer. If the Pod is not
+    Ready or a command fails, the state has a ``problem``, and no error is raised.
+    """
     state = _make_empty_state(pod)
     if state["problem"]:
         return state
@@ -159,7 +170,10 @@ def _query_kvstoremesh(client: Client, pod: Mapping[str, Any], timeout: float) -
 
 
 def _diagnose_peer(client: Client, pod: Mapping[str, Any], peer: str, timeout: float) -> str:
-    """Run the diagnosis of kvstoremesh for one peer, and return the errors that it reports as one line."""
+    """Run the diagnosis of kvstoremesh for one peer, and return the errors that it reports as one line.
+
+    The result is "" if the diagnosis reports no error. Raises ApiError if the command cannot be run.
+    """
     command = (_PROGRAM, "kvstoremesh-dbg", "troubleshoot", peer)
     metadata = pod["metadata"]
     _code, text = client.execute(metadata["namespace"], metadata["name"], _KVSTOREMESH[1], command, timeout)
@@ -178,9 +192,10 @@ def _make_empty_state(pod: Mapping[str, Any], problem: str = "") -> PodState:
 
 
 def _run_agent_commands(client: Client, pod: Mapping[str, Any], timeout: float) -> list[Any]:
-    """Run ``_COMMANDS`` in the Pod of an agent, and return the parsed JSON output of each.
+    """Run ``_COMMANDS`` in the Pod of an agent, and return a list with the parsed JSON output of each.
 
-    They share one exec, because each exec starts half a dozen processes on the node.
+    ``timeout`` is the seconds for each command. The commands share one exec, because each exec starts half a dozen
+    processes on the node. Raises ApiError if the exec fails, or if an output is not JSON.
     """
     script = f"; printf '{_SEPARATOR}'; ".join(shlex.join(command) for command in _COMMANDS.values())
     metadata = pod["metadata"]

@@ -150,8 +150,9 @@ def query_clusters(contexts: Contexts, names: Sequence[str], deadline: float) ->
 def check_mesh(contexts: ContextEntries, clusters: ClusterFacts, certificates: str) -> list[Finding]:
     """Check the mesh settings of the inventory, also against the facts of the clusters, and return the findings.
 
-    ``clusters`` is the result of ``query_clusters``. ``certificates`` says who signs the certificates: ``certgen`` for
-    Cilium's program, or ``managed`` for this collection.
+    ``clusters`` is the result of ``query_clusters``. A cluster that could not be queried gets a finding for that, and
+    only its settings are checked. ``certificates`` says who signs the certificates: ``certgen`` for Cilium's program,
+    or ``managed`` for this collection.
     """
     configs = {name: make_mesh_config(context) for name, context in contexts.items()}
     findings = check_configs(configs.values()) + _check_unreachable(clusters)
@@ -179,7 +180,11 @@ def _check_clusters(
     answered: ClusterFacts,
     certificates: str,
 ) -> list[Finding]:
-    """Run the checks of the mesh that need facts from the clusters: networks, nodes, an existing Cilium and CAs."""
+    """Return the findings that need facts from the clusters: about networks, nodes, an existing Cilium and CAs.
+
+    A cluster that has lost its ID in the mesh while it is still a peer gets a finding too. Only the clusters in
+    ``answered`` are examined, and an existing Cilium only where this collection manages Cilium.
+    """
     clusters = {name: {**entry, "pools": contexts[name].pools or []} for name, entry in answered.items()}
     findings = check_networks(configs.values(), clusters) + check_nodes(configs.values(), clusters)
     findings += check_existing_clusters(

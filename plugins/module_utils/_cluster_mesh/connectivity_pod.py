@@ -206,7 +206,10 @@ def check_all(question: Question) -> CheckResult:
 
 
 def check_dns(question: Question) -> CheckResult:
-    """Check that the host name of a question resolves, and raise OSError if it does not."""
+    """Check that the host name of a question resolves, and return True, no value and an empty reason.
+
+    Raises OSError if the name does not resolve.
+    """
     addresses = socket.getaddrinfo(question["host"], question["port"], type=socket.SOCK_STREAM)
     return bool(addresses), None, ""
 
@@ -215,7 +218,8 @@ def check_packet_size(question: Question) -> CheckResult:
     """Check that a UDP packet of the full path MTU reaches another test Pod without being fragmented.
 
     Returns whether it does, the bytes of the largest packet that has arrived (None if none has), and the reason of a
-    failure.
+    failure. After a failure, smaller packets are sent to find that size. Raises OSError if the socket cannot be
+    connected.
     """
     with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as connection:
         connection.setsockopt(socket.IPPROTO_IP, _IP_MTU_DISCOVER, _IP_PMTUDISC_DO)

@@ -31,8 +31,8 @@ def find_disconnected(
     in ``assume_dead`` are treated as marked and dead. Raises ApiError if the control plane cannot be read.
 
     If only the API server of a marked cluster was down, its database members still vote and need the network, so the
-    cluster stays connected. A cluster only counts as returned if it is the one that was marked. Its database members
-    must then catch up before the mark can be removed.
+    cluster stays connected. A dead cluster only counts as returned if it responds now and is the one that was marked.
+    Its database members must then catch up before the mark can be removed.
 
     A marked cluster with members that were given up in a restore counts as dead too, because a person has confirmed
     that. When it returns, it stays disconnected while such a member has a Pod with old data, or clients would reach two

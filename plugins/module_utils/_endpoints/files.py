@@ -39,7 +39,10 @@ class _File:
         return stat.S_IMODE(self.path.stat().st_mode) == self.mode and self.path.read_bytes() == self.text.encode()
 
     def write(self) -> None:
-        """Replace the file in one step, so that a client never reads half of it, and nobody else reads a key."""
+        """Replace the file in one step, so that a client never reads half of it, and nobody else reads a key.
+
+        Missing directories are created. Raises OSError.
+        """
         self.path.parent.mkdir(mode=0o755, parents=True, exist_ok=True)
         descriptor, partial = tempfile.mkstemp(dir=self.path.parent, prefix=f".{self.path.name}.")
         with os.fdopen(descriptor, "w") as file:
@@ -53,9 +56,11 @@ def write_client_files(
 ) -> dict[str, Any]:
     """Write the files for TLS and the ``rendered`` configuration, which is text by format, into a directory.
 
-    Only their owner can read the files for TLS. If the control plane cannot be read, there is only a warning, and those
-    files stay as they are. Returns a module result with the paths as ``files``. Raises ModuleError if a file cannot be
-    written.
+    Only files whose text or permissions differ are written, and none in check mode. Only their owner can read the files
+    for TLS. If the Cluster cannot be read, there is only a warning, and those files stay as they are.
+
+    Returns a module result with ``changed``, ``diff``, and the paths of all files as ``files``. Raises ModuleError if a
+    file cannot be written, and ApiError or ModuleError if the Cluster was read but its certificates cannot be.
     """
     names = {"env": f"{engine.name}.env", "haproxy": "haproxy.cfg"}
     files = [_File(Path(directory, name), text, 0o600) for name, text in _read_tls_files(module).items()]
@@ -72,7 +77,11 @@ def write_client_files(
 
 
 def _read_tls_files(module: Module[EndpointsSpec]) -> dict[str, str]:
-    """Return the text of each file for TLS by its name, or nothing if the Cluster is missing or cannot be read."""
+    """Read the files for TLS that the clients of the database need, and return the text of each by its name.
+
+    The dictionary is empty if the database has no TLS or its Cluster does not exist. It is also empty, with a warning,
+    if the Cluster cannot be read. Errors of later requests are raised.
+    """
     spec = module.spec
     contexts = Contexts(spec)
     control = contexts.client(contexts.control)
@@ -85,7 +94,12 @@ def _read_tls_files(module: Module[EndpointsSpec]) -> dict[str, str]:
 
 
 def _select_files(module: Module[EndpointsSpec], control: Client, cluster: dict[str, Any]) -> dict[str, str]:
-    """Return the name and the text of each file for the clients of this Cluster, or nothing without TLS."""
+    """Read the files for TLS that the clients of this Cluster need, and return the text of each by its name.
+
+    These are the certificates to trust and, if the database has one, the client certificate. A coordinator's client
+    certificate is left out with a warning, unless the risk ``tls.client`` is accepted. The dictionary is empty without
+    TLS. Raises ApiError, and ModuleError if the control plane lacks the files.
+    """
     database = choose_database(cluster, module.spec)
     engine = get_engine(database.definition)
     if not engine.list_tls_copies(cluster):

@@ -97,10 +97,11 @@ def _probe_from_cluster(
     pod_settings: PodSettings,
     targets: Sequence[Target],
 ) -> tuple[str, str, Times]:
-    """Measure the connection times from a member's Pod in one cluster, or else from a new probe Pod there.
+    """Measure the connection times from a member's Pod in one cluster, or else from a temporary probe Pod there.
 
-    Returns the method, the reason why the cluster could not be queried or "", and the times, which are empty if there
-    is such a reason.
+    Returns the method, the reason why nothing was measured or "", and the milliseconds by ``host:port``, which are
+    empty if there is such a reason. The method is ``member`` or ``probe``, or ``not_checked`` if no Pod may be created,
+    or ``no_answer`` if the query has failed.
     """
     spec = module.spec
     running = [sample["pod"] for sample in cluster.get("samples", []) if not sample["error"]]
@@ -195,9 +196,10 @@ def _describe_expiry(certificate: bytes) -> str:
 
 
 def _probe_from_pod(client: Client, probe: ProbePod, targets: Sequence[Target], timeout: float) -> Times:
-    """Return the connection times from a short-lived Pod, for a cluster without running members.
+    """Create a temporary Pod in a cluster, and return the times in which that Pod connects to the targets.
 
-    Raises ProbeError or ApiError.
+    The result maps each ``host:port`` to the median in milliseconds, or to None if the target was not reached.
+    ``timeout`` is in seconds. Raises ProbeError or ApiError.
     """
     pod = replace(probe, command=["bash", "-c", CONNECT_COMMAND], environment=_make_environment(targets))
     return _parse_times(run_probe(client, pod, timeout), targets)
@@ -206,7 +208,11 @@ def _probe_from_pod(client: Client, probe: ProbePod, targets: Sequence[Target], 
 def _probe_from_member(
     module: Module[EndpointsSpec], engine: Engine, client: Client, pod: str, targets: Sequence[Target]
 ) -> Times:
-    """Return the connection times from the Pod of a member, or raise ApiError if it does not answer in time."""
+    """Run a command in the Pod of a member, and return the times in which that Pod connects to the targets.
+
+    The result maps each ``host:port`` to milliseconds, or to None if the target was not reached. Raises ApiError if the
+    Pod does not answer in time.
+    """
     namespace = module.spec.namespace
     seconds = module.spec.deadline - _DEADLINE_MARGIN
     if times := engine.time_addresses(client, namespace, pod, targets, seconds):

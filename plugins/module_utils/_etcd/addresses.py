@@ -28,9 +28,10 @@ from .running import RunningEtcd
 def update_peer_urls(module: Module[DatabaseSpec]) -> dict[str, Any] | None:
     """Write the new address of each member's load balancer into etcd's member list, and restart that member.
 
-    Returns ``changed`` for the module's result, or None if no member shows the member list, as while etcd has no
-    quorum. A member is only restarted if the others have a quorum without it. Holds the Lease during each change.
-    Raises ApiError and ModuleError.
+    Returns a dictionary with ``changed``, or None if no member shows the member list, as while etcd has no quorum.
+    Nothing is done if the etcd does not exist or has no load balancers. Members in marked clusters are skipped. A
+    member is only restarted if the others have a quorum without it. Holds the Lease during each change, and only
+    displays the changes in check mode. Raises ApiError and ModuleError.
     """
     spec = module.spec
     control = module.client()
@@ -70,12 +71,15 @@ def _find_new_url(etcd: RunningEtcd, member: ListedMember) -> str:
 
 
 def _move_member(etcd: RunningEtcd, member: ListedMember, url: str) -> None:
-    """Restart the member if the others have a quorum without it, and then change its URL.
+    """Set a member's peer URL in the member list to ``url``, after a restart of the member if the quorum allows that.
 
     A member sends its messages through connections that the others have opened to its old address. etcd keeps these
     connections after a change of the URL. Once that address is unreachable, the member serves no request until TCP
     gives up, which has taken three to five minutes. The restart ends these connections. It comes first, so that a run
     that was killed repeats it.
+
+    After a restart, this waits until the member serves reads. If the others have no quorum without the member, it warns
+    and only changes the URL. Raises ApiError, and ModuleError if no member works or the member does not come back.
     """
     name = member["name"]
     timeout = etcd.module.spec.wait_timeout
@@ -97,7 +101,10 @@ def _move_member(etcd: RunningEtcd, member: ListedMember, url: str) -> None:
 
 
 def _update_url(etcd: RunningEtcd, asked: str, member: ListedMember, url: str, credentials: Credentials | None) -> None:
-    """Set the peer URL of a member in the member list, with etcdctl in the Pod ``asked``."""
+    """Set the peer URL of a member in the member list, with etcdctl in the Pod ``asked``.
+
+    Raises ModuleError if no program can run in that Pod, and ApiError if etcdctl fails.
+    """
     found = find_member_pods(etcd.clients, etcd.database, (), credentials)
     if asked not in found.reachable:
         raise ModuleError(f"{etcd.database.key}: cannot ask {asked}: {found.problems[asked]}. Run again later.")

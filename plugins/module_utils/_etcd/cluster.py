@@ -88,6 +88,9 @@ def apply_cluster(
 
     Returns the module's result: ``changed``, ``objects``, ``diff`` if there is one, and ``cluster`` with ``namespace``
     and ``name``. Raises ApiError, and ModuleError if the change is refused.
+
+    It also writes the Pod settings that a Cluster cannot carry, such as the priority class. It does not wait for the
+    members. In check mode nothing is written.
     """
     spec = module.spec
     client = module.client()
@@ -134,7 +137,11 @@ def apply_cluster(
 
 
 def _require_creatable(spec: EtcdSpec, client: Client, desired: dict[str, Any], placement: Sequence[str]) -> None:
-    """Raise ModuleError if there can be no new etcd with these options."""
+    """Raise ModuleError if there can be no new etcd with these options.
+
+    The size of the volumes is always checked. If the options name data planes, the placement, the number of replicas,
+    and whether the name is unused are checked too.
+    """
     if problem := find_volume_problem(spec.storage):
         raise ModuleError(f"cannot create {spec.key}: {problem}.")
     if data_planes := Contexts(spec).data:
@@ -166,7 +173,8 @@ def _choose_clouds(module: Module[EtcdSpec], observed: Mapping[str, Any] | None)
 def _require_protection(module: Module[DeclaredSpec], observed: Mapping[str, Any]) -> None:
     """Raise ModuleError if the Cluster is being deleted, or would lose its protection without consent.
 
-    If the loss of the protection is accepted, a pending deletion is allowed to finish before the error is raised.
+    If only the protection holds back a deletion, and its loss is accepted, the new termination policy is written before
+    the error is raised, except in check mode. The operator then deletes the database.
     """
     finish_deletion(module, observed)
     findings = check_protection(observed, module.spec.termination_policy)
@@ -206,10 +214,13 @@ def _require_growing_volumes(spec: EtcdSpec, observed: Mapping[str, Any]) -> Non
 def _plan_configuration(
     client: Client, spec: EtcdSpec, observed: Mapping[str, Any] | None, desired: Mapping[str, Any]
 ) -> list[Change]:
-    """Return the change that writes the ConfigMap with the etcd's own configuration, if one is needed.
+    """Return a list with the change that writes the ConfigMap with the etcd's own configuration, or an empty list.
 
-    If a deleted Cluster of the same name has left such a ConfigMap, it is replaced. With the old token, the members of
-    both Clusters would join the same etcd.
+    There is a change if ``desired`` refers to that ConfigMap, and the Cluster is new or the ConfigMap is missing. The
+    configuration gets a new random cluster token. Nothing is written here.
+
+    If a deleted Cluster of the same name has left such a ConfigMap, the change replaces it. With the old token, the
+    members of both Clusters would join the same etcd.
     """
     metadata = desired["metadata"]
     config_maps = [each.get("configMap") for each in get_component(desired)[1].get("configs", [])]
@@ -224,7 +235,8 @@ def _plan_configuration(
 def _choose_placement(spec: EtcdSpec, data_planes: list[str], observed: Mapping[str, Any] | None) -> list[str]:
     """Return the requested placement, or else the Cluster's current placement, or else all data planes.
 
-    The current placement is preferred to all data planes so that a new data plane moves no member.
+    The current placement is preferred to all data planes so that a new data plane moves no member. Raises ModuleError
+    if all three are empty.
     """
     existing = (observed or {}).get("metadata", {}).get("annotations", {}).get(PLACEMENT_ANNOTATION, "")
     requested: list[str] = spec.placement or [context for context in existing.split(",") if context]
@@ -250,7 +262,8 @@ def _require_safe_exposure(spec: EtcdSpec) -> None:
 def _keep_resolved_definition(observed: Mapping[str, Any] | None, desired: dict[str, Any]) -> None:
     """Copy the full name of the ComponentDefinition from the existing Cluster into ``desired``.
 
-    The options give only a prefix, which the operator replaces by the full name.
+    The options give only a prefix, which the operator replaces by the full name. ``desired`` stays as it is if there is
+    no Cluster yet, or if the existing name does not begin with that prefix.
     """
     component = desired["spec"]["componentSpecs"][0]
     for existing in (observed or {}).get("spec", {}).get("componentSpecs", []):

@@ -91,7 +91,10 @@ class ConfiguredEtcd(RunningEtcd):
         return {name: read_settings(text) for name, text in texts.items()}, max(map(get_round_trip, times))
 
     def read_sizes(self) -> dict[str, dict[str, int]]:
-        """Return the ``free``, ``database`` and ``log`` bytes of each member that responds, by its Pod."""
+        """Return, by Pod, a dictionary with the ``free``, ``database`` and ``log`` bytes of each member's volume.
+
+        A member whose volume cannot be measured is left out, without an error.
+        """
         return query_all(self.database.pods, lambda name: read_sizes(self.get_pod(name)), 2 * _SECONDS)[0]
 
     def list_outdated(self, used: Mapping[str, Mapping[str, str]], settings: Mapping[str, str]) -> list[str]:
@@ -145,8 +148,9 @@ class ConfiguredEtcd(RunningEtcd):
         """Restart the members that run with other settings, one after the other, and return their Pods.
 
         Before each restart, it waits until the Pod has the new file and all members work. ``timeout`` is the seconds
-        for each wait. Nothing is restarted if that would stop writes. Raises ApiError, and ModuleError if a member does
-        not come back.
+        for each wait. Nothing is restarted if that would stop writes. Members that already run with ``settings`` are
+        skipped, and the leader is the last. Call ``write`` first. Raises ApiError, and ModuleError if a member does not
+        come back.
         """
         if self.would_stop_writes():
             self.module.display(
@@ -211,7 +215,10 @@ class ConfiguredEtcd(RunningEtcd):
         )
 
     def _find_unfinished(self, pod: str, settings: Mapping[str, str]) -> Sequence[str]:
-        """Return why a member does not run with these settings yet, or why the etcd is not healthy again."""
+        """Return lines that say why a member does not run with these settings yet, or why the etcd is not healthy.
+
+        The list is empty when the restart is complete. An ApiError from the member's Pod becomes a line too.
+        """
         try:
             is_new = self._read_file(pod, _READ_SCRIPT) == settings
         except ApiError as problem:
@@ -226,6 +233,9 @@ def apply_settings(module: Module[EtcdSpec]) -> dict[str, Any]:
     the etcd does not exist yet, or has members in a cluster that is marked or not in the inventory. If it has no
     configuration of its own, only the temporary value of a killed update is removed. Raises ApiError, and ModuleError
     if etcd would not work with the requested settings, or a member does not come back.
+
+    The members that run with other settings are restarted one at a time, under the Lease. ``settings`` is empty if the
+    etcd was left alone for one of these reasons. In check mode, ``restarted`` has the Pods that would be restarted.
     """
     etcd, obstacle = find_etcd(module, ConfiguredEtcd)
     source = etcd.read_source() if etcd else ""
@@ -243,8 +253,10 @@ def change_settings_of(module: Module[EtcdSpec], etcd: ConfiguredEtcd, source: s
     """Choose and check new settings for an etcd, write them, and restart the members that need them.
 
     ``source`` is the present etcd.conf in the control plane. Returns ``changed``, ``settings``, the ``restarted`` Pods,
-    ``round_trip`` in milliseconds, and ``diff``. Raises ModuleError before any change if the settings are invalid, or
-    if a new quota does not fit the data or the volumes.
+    ``round_trip`` in milliseconds, and ``diff``. A new quota is not checked against the members whose volumes cannot be
+    measured. It warns if a volume has no room for two databases as large as a new quota. In check mode nothing is
+    changed. Raises ModuleError before any change if the settings are invalid, or if a new quota does not fit the data
+    or the volumes.
     """
     spec = module.spec
     current = read_settings(source)
@@ -276,7 +288,8 @@ def _apply(
     """Write the settings and restart the outdated members under the Lease, and return the module's result.
 
     ``used`` has the settings with which each member was started. ``copies_only`` leaves the ConfigMap in the control
-    plane as it is.
+    plane as it is. The result has ``changed``, the ``settings`` and the ``restarted`` Pods. Check mode changes nothing,
+    and names the Pods that would be restarted.
     """
     spec = module.spec
     outdated = etcd.list_outdated(used, settings)

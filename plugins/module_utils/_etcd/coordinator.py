@@ -76,7 +76,11 @@ class EtcdCoordinator(Coordinator):
         self._run(admin, f"delete {prefix}", " && ".join([*commands, f"ask_etcd 5 del --prefix {shlex.quote(prefix)}"]))
 
     def _run(self, user: Credentials | None, purpose: str, command: str, stdin: str = "") -> str:
-        """Run a Bash command as ``user`` in one member after the other, and return the first successful output."""
+        """Run a Bash command as ``user`` in one member after the other, and return the first successful output.
+
+        Members in marked clusters are skipped. ``purpose`` names the command in the ModuleError that is raised if it
+        succeeds in no member.
+        """
         found = find_member_pods(self.clients, self.database, self.marked, user)
         reasons = dict(found.problems)
         for name, pod in found.reachable.items():

@@ -51,7 +51,9 @@ def prepare_return(
     """Set the old data of given-up members aside before their clusters return, and list these members.
 
     This is called before the mesh is connected, and again before the marks of the contexts ``returning`` are removed.
-    Raises ModuleError if an interrupted restore has to be finished first.
+    Raises ModuleError if an interrupted restore has to be finished first. Each member is listed as
+    ``context namespace/pod``. ModuleError is also raised if a member in a ``returning`` context may still start with
+    old data.
     """
     require_finished_restores(module, control, clients)
     return set_old_data_aside(module, control, clients, returning=returning)
@@ -69,7 +71,9 @@ def finish_return(module: Module, control: Client, clients: Mapping[str, Client]
 def restore_etcd(module: Module[RestoreSpec], database: Database, prefixes: Sequence[str]) -> dict[str, Any]:
     """Restore the backup that the options name, or else continue the etcd from its one best member.
 
-    ``prefixes`` are those of the keys that the PostgreSQL databases have in this etcd.
+    ``prefixes`` are those of the keys that the PostgreSQL databases have in this etcd. Returns the module's result:
+    ``changed``, ``source``, ``revision``, ``given_up`` and ``summary``. Raises ApiError, and ModuleError if the restore
+    is refused or fails.
     """
     target = RestoredDatabase.from_module(module, database, prefixes)
     return restore_backup(target) if module.spec.backup else continue_alone(target)
@@ -95,7 +99,11 @@ class Etcd(Engine):
         return read_member(client, namespace, pod, timeout)
 
     def inspect(self, clients: Clients, database: Database, samples: Sequence[MemberSample]) -> list[Finding]:
-        """Return findings for the data planes that lack the stub of the Cluster, or whose ports may be open."""
+        """Return findings for the data planes that lack the stub of the Cluster, or in which the agent may be open.
+
+        Only data planes with members are asked, and ``samples`` is not used. The findings about KubeBlocks' agent have
+        the severity INFO. A data plane that does not respond gets only such a finding, and raises no error.
+        """
         places = [name for name in clients if database.members_in(name)]
         missing = query_all(places, lambda name: find_missing_stub(clients[name], database), _SECONDS)[0]
         return [*chain(*missing.values()), *inspect_ports(clients, database)]
@@ -103,19 +111,31 @@ class Etcd(Engine):
     def time_addresses(
         self, client: Client, namespace: str, pod: str, targets: Sequence[Target], seconds: float
     ) -> Times:
-        """Measure from the member in a Pod how long a linearizable read through each target takes, in milliseconds."""
+        """Measure from the member in a Pod how long a linearizable read through each target takes, in milliseconds.
+
+        The result is by ``host:port``, with None for an address that does not work. ``seconds`` limits the whole
+        measurement. Raises ApiError.
+        """
         return time_addresses(client, namespace, pod, targets, seconds)
 
     def list_tls_copies(self, cluster: Body) -> list[Copy]:
-        """Return the Secret with the certificates of an etcd's members, or an empty list without TLS."""
+        """Return a list with the Copy that describes the Secret with the members' certificates, or none without TLS."""
         return list_copies(cluster)
 
     def repair(self, module: Module[RepairSpec], database: Database) -> Result:
-        """Replace the broken members of an etcd and free its space, and return the result of ``database_repair``."""
+        """Replace the broken members of an etcd and free its space, and return the result of ``database_repair``.
+
+        The repair also creates missing objects, and replaces the volumes that the options name. Space is only freed if
+        etcd is full or the option ``compact`` is set. Raises ApiError and ModuleError. See ``repair_database``.
+        """
         return repair_database(module, database)
 
     def prepare_takeover(self, control: Client, clients: Clients, cluster: Body, operator_namespace: str) -> Body:
-        """Write what the Cluster of an etcd needs in a new control plane, and return the Cluster to create there."""
+        """Set an etcd's priority class in the ComponentDefinitions of a new control plane, and return its Cluster.
+
+        The Cluster is returned unchanged, and is not created here. Nothing is written if the etcd has no priority
+        class. ``clients`` and ``operator_namespace`` are not used. Raises ApiError.
+        """
         return prepare_takeover(control, clients, cluster, operator_namespace)
 
     def find_problems(self, samples: Sequence[MemberSample], replicas: int, unavailable: int) -> list[str]:
@@ -136,7 +156,11 @@ class Etcd(Engine):
     def find_unfinished_change(
         self, key: str, cluster: Mapping[str, Any], samples: Sequence[MemberSample]
     ) -> list[Finding]:
-        """Return a warning if an update of the etcd ``key`` to another version was interrupted."""
+        """Return a list with one warning if an update of the etcd ``key`` to another version has not finished.
+
+        Otherwise the list is empty. Only an annotation of ``cluster`` is checked, so an update that is still running
+        counts too. ``samples`` is not used.
+        """
         if not is_unfinished(cluster):
             return []
         message = "an update of etcd to another version was interrupted"
@@ -147,21 +171,33 @@ class Etcd(Engine):
         ]
 
     def make_probe(self, pod: str, apis: Mapping[str, str]) -> list[str]:
-        """Return the command with which a member checks which other members and API servers it reaches."""
+        """Return the command with which a member checks which other members and API servers it reaches.
+
+        The command also tries a linearizable read, and prints the member list. ``apis`` has the address of each API
+        server, by context. Nothing is run here.
+        """
         return make_member_command(pod, apis)
 
     def parse_probe(self, text: str) -> MemberView:
-        """Parse the output of the command from ``make_probe`` into what the member has reached."""
+        """Parse the output of the command from ``make_probe`` into a MemberView.
+
+        That dictionary says which API servers and members the member reaches, whether it can read with a quorum, and
+        what its member list has. Parts that the output lacks are empty or False.
+        """
         return parse_member_view(text)
 
     def check_replicas(self, replicas: int) -> list[Finding]:
-        """Return a fatal finding if an etcd cannot have this number of members."""
+        """Return a list with one fatal finding if ``replicas`` is not from 1 to 9, and otherwise an empty list."""
         return check_replicas(replicas)
 
     def check_placement(
         self, replicas: int, placement: Sequence[str], data_planes: Sequence[str], domains: Mapping[str, str]
     ) -> list[Finding]:
-        """Return one finding that says whether the etcd survives the loss of any one failure domain."""
+        """Return a list with one finding that says whether the etcd survives the loss of any one failure domain.
+
+        The finding is only information if the etcd does, and otherwise a refusal. ``domains`` has the failure domain of
+        each context, and ``data_planes`` has the contexts from which a better placement is suggested.
+        """
         return check_failure_domains(replicas, placement, data_planes, domains)
 
     def make_pod_spec(self, image: str, resources: Mapping[str, Any]) -> dict[str, Any]:

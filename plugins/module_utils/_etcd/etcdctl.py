@@ -172,7 +172,10 @@ class MemberPod:
         return f"{self.credentials.name}\0{self.credentials.password}\0" if self.credentials else ""
 
     def _run(self, purpose: str, command: list[str], timeout: float, stdin: str = "") -> str:
-        """Run a command in the container and return its output, or raise ApiError if it fails."""
+        """Run a command in the container and return its output, or raise ApiError if it fails.
+
+        ``purpose`` names the command in the error. The command gets ten seconds more than ``timeout``.
+        """
         code, output = self.client.execute(self.namespace, self.name, self.container, command, timeout + _MARGIN, stdin)
         if code:
             reason = f"not finished within {timeout:g} s" if code == _TERMINATED else explain_exit(code, output)

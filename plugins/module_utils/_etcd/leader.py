@@ -29,10 +29,11 @@ class EtcdLeaderMove(LeaderMove):
         return target
 
     def read_candidates(self) -> list[Candidate]:
-        """Ask all members for their status, and return for each Pod whether it leads or could lead.
+        """Ask all members for their status, and return a Candidate for each that says whether it leads or could lead.
 
-        Members in marked clusters come last, and have a ``problem`` unless they lead. Raises ApiError if etcd requires
-        a user.
+        A member that does not answer is included, with the reason in ``problem``. Members in marked clusters come last,
+        and have a ``problem`` unless they lead. The Pods are remembered for ``hand_over``. Raises ApiError if etcd
+        requires a user.
         """
         found = find_member_pods(self.clients, self.database, credentials=self.credentials)
         self._pods = found.reachable

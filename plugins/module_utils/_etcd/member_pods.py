@@ -114,7 +114,8 @@ def raise_if_user_missing(errors: Mapping[str, Exception]) -> None:
 def read_status(pod: MemberPod) -> MemberStatus:
     """Ask one member for its status and for the member list.
 
-    Raises ApiError if the member does not respond, or requires a user.
+    Without a quorum, the member list in the result is empty, and ``refusal`` says why. The alarms are not read. Raises
+    ApiError if the member does not respond, or requires a user.
     """
     (result,) = pod.run_commands("etcdctl", make_status_command(), timeout=_COMMANDS_SECONDS)
     return build_status(pod, *result)

@@ -102,7 +102,8 @@ def read_member(client: Client, namespace: str, pod: str, timeout: float) -> Mem
 def read_space(client: Client, namespace: str, pod: str) -> Space:
     """Return the ``free`` bytes and the ``capacity`` of a member's volume.
 
-    They are read in the container of KubeBlocks' agent, which also runs while etcd does not. Raises ApiError.
+    They are read in the container of KubeBlocks' agent, which also runs while etcd does not. A size that the Pod does
+    not report is missing from the dictionary. Raises ApiError.
     """
     return parse_sizes(
         MemberPod(client, namespace, pod, AGENT_CONTAINER).run_script("df", make_free_script(MEMBER_FOLDER))

@@ -52,7 +52,8 @@ def _set_priority_class(control: Client, cluster: Mapping[str, Any]) -> bool:
     """Write a Cluster's priority class into its ComponentDefinitions, and return whether any has changed.
 
     A Cluster has no field for the priority class, and the addon's chart has no value for it. So all etcds of one
-    definition have the same priority class. Raises ApiError.
+    definition have the same priority class. All ComponentDefinitions whose names begin with the definition of the
+    Cluster are patched. If the Cluster has no priority class, theirs is removed. Raises ApiError.
     """
     requested = get_pod_settings(cluster).get(PRIORITY)
     prefix = parse_database(cluster, ETCD).definition
@@ -71,8 +72,8 @@ def prepare_takeover(
 ) -> Mapping[str, Any]:
     """Set the priority class of an etcd in the ComponentDefinitions of a new control plane.
 
-    Without that, the new operator would replace the Pods of the members. Returns the Cluster unchanged. Raises
-    ApiError.
+    Without that, the new operator would replace the Pods of the members. Returns the Cluster unchanged. Nothing is
+    written if the Cluster has no priority class or names no definition. Raises ApiError.
     """
     if PRIORITY in get_pod_settings(cluster) and parse_database(cluster, ETCD).definition:
         _set_priority_class(control, cluster)

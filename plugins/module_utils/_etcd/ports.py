@@ -70,7 +70,7 @@ class _Ports:
         return [pod["metadata"]["labels"] for pod in self.list_pods()] or [self.database.labels]
 
     def check_policies(self) -> list[Finding]:
-        """Return a finding if the NetworkPolicies of this cluster leave KubeBlocks' agent in the members open."""
+        """Return a list with one finding if this cluster's policies leave KubeBlocks' agent open, or else none."""
         return rules.check_policies(self.client.context, self.list_policies(), self.list_labels(), self.database.series)
 
     def read_result(self) -> str:
@@ -104,9 +104,10 @@ def _select(clients: Mapping[str, Client], database: Database) -> dict[str, _Por
 def _run_everywhere(
     module: Module[EtcdSpec], database: Database, step: Callable[[Module[EtcdSpec], _Ports], Answer]
 ) -> list[Answer]:
-    """Run a step at once in all clusters that have members and are not marked, and return its results.
+    """Run a step at once in all clusters that have members and are not marked, and return a list of its results.
 
-    Raises ModuleError if the step fails in any cluster.
+    ``step`` gets the module and the ``_Ports`` of one cluster. Raises ModuleError if the step fails or takes too long
+    in any cluster.
     """
     places = _select(connect_unmarked(module), database)
     answers, errors = query_all(places, lambda context: step(module, places[context]), _get_deadline(module))
@@ -134,7 +135,12 @@ def close_ports(module: Module[EtcdSpec], database: Database) -> dict[str, Any]:
 
 
 def _close(module: Module, ports: _Ports) -> Change | None:
-    """Write the NetworkPolicy in one cluster and return the change, or None if there is nothing to write."""
+    """Write the NetworkPolicy in one cluster and return the change, or None if there is nothing to write.
+
+    Nothing is written if the policy is up to date, or if it does not exist and other policies replace it. A write also
+    clears the saved result of the last check. Check mode only returns the change. Raises ApiError, and ModuleError if a
+    policy of that name is not ours.
+    """
     desired = rules.make_policy(ports.database)
     observed = ports.client.get(object_path(desired))
     require_own_objects(ports.client.context, [observed])
@@ -157,7 +163,7 @@ def require_closed_ports(module: Module[EtcdSpec]) -> dict[str, Any]:
 
     The members must be running. In each cluster without a good or accepted result, a temporary Pod tries the agent's
     ports, and the result is saved in a ConfigMap. Returns ``changed``, which says whether a saved result has changed.
-    Check mode creates no Pod, and only warns.
+    Check mode creates no Pod, and only warns. Marked clusters are skipped.
     """
     cluster = module.client().get(cluster_path(module.spec.namespace, module.spec.name))
     if cluster is None:  # check mode has not created it
@@ -177,7 +183,9 @@ def require_closed_ports(module: Module[EtcdSpec]) -> dict[str, Any]:
 def _check(module: Module[EtcdSpec], ports: _Ports) -> tuple[list[Finding], bool]:
     """Check the ports in one cluster, and return the findings and whether a new result was saved.
 
-    There is no new test if the saved result is CLOSED, or is OPEN and that risk is accepted.
+    If the NetworkPolicies leave KubeBlocks' agent open, that is the finding. Otherwise a temporary Pod tests the ports,
+    and a result that differs is saved in a ConfigMap. There is no test in check mode, or if the saved result is CLOSED,
+    or is OPEN and that risk is accepted.
     """
     if findings := ports.check_policies():
         return findings, False
@@ -198,7 +206,9 @@ def _is_settled(module: Module, result: str) -> bool:
 def _probe(module: Module[EtcdSpec], ports: _Ports) -> str:
     """Try to reach the members' agents from a temporary Pod, and return OPEN, CLOSED or UNKNOWN.
 
-    The Pod runs in the namespace of the members, from which policies usually allow most.
+    The Pod runs in the namespace of the members, from which policies usually allow most. The test is repeated for up to
+    20 seconds, until the result is CLOSED, or is OPEN and that risk is accepted. If the Pod or a test fails, this warns
+    and returns the last result, or UNKNOWN if there is none.
     """
     spec = module.spec
     client = ports.client
@@ -241,9 +251,11 @@ def _try_agents(ports: _Ports, probe: str) -> str:
 
 
 def inspect_ports(clients: Mapping[str, Client], database: Database) -> list[Finding]:
-    """Return a note for ``status`` for each cluster in which the agent of KubeBlocks is not known to be closed.
+    """Return findings for ``status`` about the clusters in which the agent of KubeBlocks is not known to be closed.
 
-    They are only notes, because somebody may have accepted them. This creates no Pod.
+    The findings have the severity INFO, because somebody may have accepted them. They come from the NetworkPolicies and
+    the saved result of the last test, so no Pod is created. A cluster that cannot be read gets a finding too, and
+    clusters without members are skipped.
     """
     places = _select(clients, database)
 

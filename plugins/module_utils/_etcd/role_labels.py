@@ -45,7 +45,8 @@ def update_role_labels(module: Module, clients: Mapping[str, Client], databases:
     """Correct the role label of each member of these etcds that works, and return whether a label was wrong.
 
     ``clients`` has the data planes that are not marked, and a failure in one of them is a warning. In check mode,
-    nothing is written. Raises ApiError for the control plane.
+    nothing is written. Contexts that the record of contexts lacks are skipped. Each wrong label causes a wait of ten
+    seconds, and only counts if it is still wrong then. Raises ApiError for the control plane.
     """
     if not databases:
         return False
@@ -69,9 +70,11 @@ def update_role_labels(module: Module, clients: Mapping[str, Client], databases:
 
 
 def _update_label(module: Module, client: Client, cluster_uid: str, database: Database, member: str) -> bool:
-    """Correct the role label of one member if it stays wrong for ten seconds, and return whether it was so.
+    """Correct the role label of one member if it stays wrong for ten seconds, and return whether it was corrected.
 
-    Raises ApiError, and ModuleError if the context does not lead to the cluster with ``cluster_uid``.
+    This sleeps for that time, and displays the correction. In check mode it returns True without writing. The result is
+    False if the Pod is changed or deleted just before the write. Raises ApiError, and ModuleError if the context does
+    not lead to the cluster with ``cluster_uid``.
     """
     first = _read_new_label(client, database, member)
     if first is None:
@@ -96,7 +99,11 @@ def _update_label(module: Module, client: Client, cluster_uid: str, database: Da
 
 
 def _read_new_label(client: Client, database: Database, member: str) -> _NewLabel | None:
-    """Ask a member for its role, and return the label that its Pod lacks, or None. Raises ApiError."""
+    """Ask a member for its role, and return the label that its Pod should get, with the Pod's resourceVersion.
+
+    Returns None if the label is right, if there is no Pod, or if the role is not certain because the member does not
+    answer or has no quorum. Raises ApiError.
+    """
     pod = client.get(get_pod_path(database, member))
     role = choose_new_role_label(query_member(client, pod, ETCD, read_member, _MEMBER_SECONDS)) if pod else ""
     return _NewLabel(role, pod["metadata"]["resourceVersion"]) if role else None

@@ -43,7 +43,11 @@ class RunningEtcd:
         return problems + find_member_problems(samples, self.database.replicas)
 
     def read_samples(self) -> tuple[list[MemberSample], list[str]]:
-        """Return the state of each member that has a Pod, and a line for each cluster that does not respond."""
+        """Ask all members for their state, and return a list of samples and a line for each cluster that fails.
+
+        A member that does not answer has a sample with an ``error``. A member has no sample if it has no Pod, or if its
+        cluster does not respond. Pods that only have the labels of a member are left out.
+        """
         answers, errors = query_all(
             self.clients,
             lambda context: read_members(self.clients[context], self.database, ETCD_CONTAINER, read_member),
@@ -54,7 +58,10 @@ class RunningEtcd:
         return select_members(self.database, samples)[0], problems
 
     def list_working_members(self) -> list[str]:
-        """List the Pods of the members that answer a linearizable read."""
+        """List the Pods of the members that answer a linearizable read.
+
+        Members in clusters that do not respond are left out, without an error.
+        """
         return [sample["pod"] for sample in self.read_samples()[0] if sample["linearizable"]]
 
     def get_pod(self, name: str) -> MemberPod:
@@ -63,7 +70,10 @@ class RunningEtcd:
         return MemberPod(client, self.database.namespace, name, ETCD_CONTAINER)
 
     def would_stop_writes(self) -> bool:
-        """Check whether the etcd has so few members that it accepts no writes while one of them restarts."""
+        """Check whether the etcd has fewer than three members, and so accepts no writes while one restarts.
+
+        Only the number of replicas counts, and not whether the members work now.
+        """
         return get_failure_tolerance(self.database.replicas) == 0
 
     def sort_for_restart(self, pods: Collection[str]) -> list[str]:

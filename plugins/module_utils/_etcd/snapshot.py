@@ -172,7 +172,11 @@ def _write(path: Path, parts: Iterable[bytes]) -> tuple[int, str]:
 
 
 def _read_parts(first: bytes, stream: ExecStream, size: int) -> Iterator[bytes]:
-    """Yield ``first`` and the rest of the output, and let the script end when ``size`` bytes have arrived."""
+    """Yield the parts of a snapshot as bytes: ``first``, and then the rest of the stream's output.
+
+    When ``size`` bytes have arrived, a newline is written to the stream, which lets the script in the Pod end. If the
+    output ends earlier, fewer bytes are yielded, without an error.
+    """
     yield first
     received = len(first)
     while received < size and (part := stream.read()):

@@ -47,9 +47,10 @@ def list_copies(cluster: Mapping[str, Any]) -> list[Copy]:
 
 
 def list_names(database: Database) -> list[str]:
-    """List the DNS names that the certificate of an etcd must have.
+    """List the names that the certificate of an etcd must have.
 
-    These are the names of its Services and Pods, and of the Service that the playbook ``endpoints`` renders.
+    These are the DNS names of its Services and Pods and of the Service that the playbook ``endpoints`` renders, and
+    ``localhost`` and ``127.0.0.1``. The addresses of load balancers are not included.
     """
     suffixes = ["", "-client", *([SUFFIX] if database.has_unique_services else [])]
     services = [
@@ -92,7 +93,10 @@ def update_certificates(module: Module[DatabaseSpec], list_all: ListCopies) -> d
 def _make_renewal(
     module: Module[DatabaseSpec], list_all: ListCopies, cluster: Mapping[str, Any], lock: Callable[[], object]
 ) -> Renewal:
-    """Return the Renewal of an etcd's certificates, which also updates the Secrets of databases that use it."""
+    """Return the Renewal of an etcd's certificates, which also updates the Secrets of databases that use it.
+
+    Nothing is renewed yet. The Renewal leaves out marked clusters, and calls ``lock`` to get the Lease.
+    """
     database = parse_database(cluster, ETCD)
     clients = connect_unmarked(module)
     copies = list_copies(cluster)
@@ -106,7 +110,8 @@ def _make_renewal(
 def _await_peer_addresses(module: Module, database: Database) -> None:
     """Wait until the load balancers of the members have addresses, which the certificate must contain.
 
-    A timeout is no error here, because the later check of the members reports what is still missing.
+    A timeout is no error here, because the later check of the members reports what is still missing. Marked clusters
+    are skipped.
     """
     clients = [client for context, client in connect_unmarked(module).items() if database.members_in(context)]
 
@@ -126,7 +131,8 @@ def restart_members(etcd: RunningEtcd, _files: Files, is_down: bool) -> None:
 
     The members that do not work come first, and the leader comes last. It waits for a healthy etcd before it restarts a
     working member, and at the end, unless ``is_down`` says that the etcd cannot work until its members have restarted.
-    Raises ApiError and ModuleError.
+    Members in clusters for which ``etcd`` has no client are skipped. An etcd with fewer than three members is restarted
+    too, although that stops writes. ``_files`` is not used. Raises ApiError and ModuleError.
     """
     timeout = etcd.module.spec.wait_timeout
     working = etcd.list_working_members()

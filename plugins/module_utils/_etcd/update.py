@@ -46,7 +46,10 @@ _LIST_SECONDS = 4.0
 
 
 def get_component(cluster: Mapping[str, Any]) -> tuple[int, Mapping[str, Any]]:
-    """Return the index of the component ``etcd`` in a Cluster's ``componentSpecs``, and that component."""
+    """Return the index of the component ``etcd`` in a Cluster's ``componentSpecs``, and that component.
+
+    Raises StopIteration if the Cluster has no such component.
+    """
     components = cluster["spec"]["componentSpecs"]
     return next((index, each) for index, each in enumerate(components) if each["name"] == "etcd")
 
@@ -61,7 +64,11 @@ class EtcdUpdate(ConfiguredEtcd):
     """Carry out the steps that update a running etcd to another version."""
 
     def read_versions(self) -> tuple[list[str], list[str]]:
-        """Return two lists for the members that respond: their versions of etcd, and the versions of their data."""
+        """Return two lists for the members that respond: their versions of etcd, and the versions of their data.
+
+        The version of the data is etcd's cluster version, or "" if a member does not report that. The other members are
+        left out, without an error.
+        """
         samples = [sample for sample in self.read_samples()[0] if sample["version"]]
         return [sample["version"] for sample in samples], [sample.get("cluster_version", "") for sample in samples]
 
@@ -134,7 +141,8 @@ class EtcdUpdate(ConfiguredEtcd):
     def find_former_members(self, name: str) -> list[str]:
         """Return a line if the member list of the Pod ``name`` has IDs that the leader's list does not have.
 
-        etcd 3.5 may have kept removed members in a list that only 3.6 uses.
+        etcd 3.5 may have kept removed members in a list that only 3.6 uses. The list is empty if there are no such IDs,
+        and also if that member or the leader does not show its member list.
         """
         leaders = [sample["members"] for sample in self.read_samples()[0] if sample["members"]]
         known = {member["id"] for members in leaders for member in members}
@@ -207,7 +215,8 @@ class _ImageRoll(Roll):
     def observe(self) -> RollView:
         """Read the Pods and the members, and return which need a new Pod and what is wrong with the etcd.
 
-        It also counts as a problem if the member that was replaced last lists members that were removed.
+        It also counts as a problem if the member that was replaced last lists members that were removed. An ApiError is
+        not raised, but gives a view without members that has the error in ``unreachable``.
         """
         try:  # the Pods are read first, so that no sample comes from a Pod that is older than these
             bodies = {pod: self.get_client(pod).get(get_pod_path(self.database, pod)) for pod in self.database.pods}
@@ -222,7 +231,11 @@ class _ImageRoll(Roll):
         return RollView(members, problems, unreachable=unreachable)
 
     def _describe(self, pod: str, body: Mapping[str, Any] | None, sample: MemberSample | None) -> RollMember:
-        """Describe one member for the roll: whether it has old images, is healthy, is down, and leads."""
+        """Describe one member for the roll: whether it has old images, is healthy, is down, and leads.
+
+        A member counts as down whenever its sample has an ``error``. Without a Pod or a sample, or while the Pod is
+        being deleted, the result has only the name of the Pod.
+        """
         if body is None or sample is None or is_being_deleted(body):
             return RollMember(pod)
         # A service mesh may have added a container.
@@ -233,10 +246,10 @@ class _ImageRoll(Roll):
         )
 
     def move_leader(self, member: RollMember) -> None:
-        """Try once to move the leadership away from a member, and replace its Pod if that was tried before.
+        """Try to move the leadership away from a member at the first call for it, and delete its Pod at the next call.
 
-        The move fails if etcd requires a user. A leader that is stopped then hands over by itself. The only member of
-        an etcd is replaced at once.
+        An ApiError of the move is ignored, as when etcd requires a user. A leader that is stopped then hands over by
+        itself. The Pod of the only member of an etcd is deleted at the first call.
         """
         others = [pod for pod in self.database.pods if pod != member.pod]
         if member.pod in self._asked or not others:
@@ -262,8 +275,9 @@ def update_version(module: Module[EtcdSpec]) -> dict[str, Any]:
     """Update the etcd of the module's options to the requested version, or continue an interrupted update.
 
     The members get new Pods one at a time, under the Lease. Returns ``changed``, ``version`` ("" if the etcd does not
-    exist yet), the ``updated`` Pods and, after a change, ``diff``. Raises ApiError, and ModuleError if the update is
-    not possible or a member does not work again.
+    exist yet), the ``updated`` Pods and, after a change, ``diff``. Check mode only checks whether the update is
+    possible, and ``updated`` is then empty. Raises ApiError, and ModuleError if the update is not possible or a member
+    does not work again.
     """
     spec = module.spec
     client = module.client()
@@ -318,7 +332,11 @@ def _require_etcd(module: Module[DatabaseSpec], component: Mapping[str, Any], ve
 
 
 def _update(etcd: EtcdUpdate, version: str, timeout: float) -> list[str]:
-    """Set the version in the Cluster, replace the Pods, end the update, and return the replaced Pods."""
+    """Set the version in the Cluster, replace the Pods, end the update, and return the replaced Pods.
+
+    Before the end, it also restarts the members whose client URLs other members do not know. ``timeout`` is the seconds
+    for each wait. Raises ApiError and ModuleError.
+    """
     etcd.start(version)
     updated = etcd.replace_members(timeout)
     etcd.publish_names(timeout)

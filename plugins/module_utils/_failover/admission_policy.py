@@ -37,8 +37,8 @@ def plan_policy(
 def apply_steps(client: Client, steps: Iterable[Change | Removal], *, dry_run: bool = False) -> None:
     """Write or delete the admission policy and its binding, as the steps from ``plan_policy`` say.
 
-    An API server needs a moment until the changes take effect. A dry run changes nothing, and raises ApiError if the
-    API server would not accept a change.
+    An API server needs a moment until the changes take effect, and this function does not wait for that. A dry run
+    changes nothing, and raises ApiError if the API server would not accept a change.
     """
     for step in steps:
         if isinstance(step, Change):

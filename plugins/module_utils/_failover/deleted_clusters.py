@@ -51,8 +51,10 @@ def clean_after_deletions(module: Module[EtcdSpec]) -> dict[str, Any]:
     """Wait for Clusters that are being deleted, and then delete what deleted Clusters have left.
 
     That includes their objects and keepers in the data planes, their stubs, and the remains of each PostgreSQL that is
-    not in the option ``kept``. Nothing is done while a data plane is marked. Returns a module result with
-    ``changed``. Raises ApiError if an object cannot be deleted, and ModuleError if a data
+    not in the option ``kept``. Each deletion is displayed, and check mode only displays. Nothing is done while a data
+    plane is marked, or before KubeBlocks is installed. Objects and keepers stay if a data plane does not respond.
+
+    Returns a module result with ``changed``. Raises ApiError if an object cannot be deleted, and ModuleError if a data
     plane does not respond while the Cluster of the options does not exist yet.
     """
     contexts = Contexts(module.spec)
@@ -86,7 +88,11 @@ def _delete_keepers(control: Client, client: Client) -> None:
 
 
 def _delete_stubs(module: Module[EtcdSpec], contexts: Contexts) -> list[tuple[str, str]]:
-    """Delete the stubs of deleted Clusters in all data planes, and return the context and a description of each."""
+    """Delete the stubs of deleted Clusters in all data planes, and return the context and a description of each.
+
+    A stub stays while its Cluster still has Pods in that data plane. The CRD of stubs is deleted with the last stub,
+    and is in the result too. Check mode deletes nothing.
+    """
     existing = list_clusters(module.client())
     delete = partial(delete_stubs, is_deleted=lambda key: key not in existing, dry_run=module.check_mode)
     return [(name, stub) for name in contexts.data for stub in delete(contexts.client(name))]

@@ -65,11 +65,14 @@ _SECONDS = 120.0  # for all databases, which are queried at once
 def mark_contexts(module: Module[FailoverSpec]) -> dict[str, Any]:
     """Mark the requested contexts as unavailable, or all dead contexts if none is named.
 
-    After the health check and the refusals, this writes the record of marks, the admission policy and the stand-in
-    Services, updates the operator, and waits until the operator works. Check mode and simulations only report. Returns
-    the result of the module ``context_mark``.
+    Before any check, this updates the links between the unmarked clusters, so even a refused run may write to clusters.
+    If the health check leads to no refusal, it renews the operator's tokens that are overdue or revoked, and for
+    maintenance moves the leaders away. It then writes the record of marks, the admission policy and the stand-in
+    Services, updates the operator and the order of Pod creation, and waits until the operator works. Check mode and
+    simulations only report. Returns the result of the module ``context_mark``.
 
-    Raises ModuleError with all refusals that were not accepted, or if the operator does not work afterwards.
+    Raises ModuleError with all refusals that were not accepted, or if the operator does not work afterwards. After a
+    failed update, the previous marks are as a rule restored.
     """
     require_valid_options(module)
     is_reconnected = connect_survivors(module)
@@ -151,7 +154,8 @@ class _Update:
 def _choose_method(plan: FailoverPlan) -> tuple[UpdateMethod, str]:
     """Return how to update the operator, and the reason why that is impossible, or "" if it is possible.
 
-    If the operator is up to date, the method is the one in the record of marks.
+    If the operator is up to date, the method is the one in the record of marks. Otherwise Helm may be run as a dry run.
+    An update is impossible if, for example, Helm was requested and cannot be used, which raises no error here.
     """
     if plan.state.is_applied(plan.marked_after) or not plan.marked_after:
         record = plan.state.marks.get(plan.marked_after[0], {}) if plan.marked_after else {}
@@ -163,7 +167,11 @@ def _choose_method(plan: FailoverPlan) -> tuple[UpdateMethod, str]:
 
 
 def _check(plan: FailoverPlan, method_problem: str) -> list[Finding]:
-    """Collect the facts for a planned failover and return its refusals, including the accepted risks."""
+    """Collect the facts for a planned failover and return its refusals, including the accepted risks.
+
+    The list is empty if no context would be marked. A line is displayed for each database that only lacks Pods, and so
+    is not refused for its quorum.
+    """
     if not plan.marked_after:
         return []
     may_be_control_plane = Contexts(plan.module.spec).may_be_control_plane
@@ -188,7 +196,11 @@ def _require_accepted(plan: FailoverPlan, refusals: Sequence[Finding], result: M
 
 
 def _plan_update(plan: FailoverPlan) -> _Update:
-    """Plan the stand-in Services, the admission policy and the patches of InstanceSets that the marks need."""
+    """Plan the stand-in Services, the admission policy and the patches of InstanceSets that the marks need.
+
+    Nothing is written. ``is_needed`` of the result is also True if only the operator or the record of marks is out of
+    date, and is always False if no context would be marked.
+    """
     client = plan.control_plane
     marked = plan.marked_after
     reachable = select_reachable(plan.clients, [name for name in plan.state.contexts if name not in marked])
@@ -216,9 +228,10 @@ def _describe_update(plan: FailoverPlan, update: _Update, result: Mapping[str, A
 
 
 def _apply(plan: FailoverPlan, method: UpdateMethod, update: _Update, marks: Marks) -> None:
-    """Write the marks: first record the intent, then protect the databases, then update the operator.
+    """Write the record of marks, the admission policy and the stand-in Services, and then update the operator.
 
-    If one of these steps fails, the state from before this run is restored.
+    If one of these steps fails, or a context to mark responds again, the state from before this run is restored and the
+    error is raised. Afterwards the order of Pod creation is patched. This function does not wait for the operator.
     """
     # With very many databases these objects can be too large. Then nothing must be written.
     write_marks(plan.control_plane, plan.release.namespace, marks, dry_run=True)
@@ -377,7 +390,11 @@ def list_restored_by_mark(health: HealthReport, clients: Mapping[str, Client], m
 def _count_survivors(
     health: HealthReport, clients: Mapping[str, Client], database: Database, marked: Sequence[str]
 ) -> Survivors:
-    """Count the members of a database that run, or only lack a Pod, in the reachable and unmarked clusters."""
+    """Count the members of a database that run, or only lack a Pod, in the reachable and unmarked clusters.
+
+    Returns Survivors, which has the two numbers separately, and also says whether the database has a quorum without the
+    contexts ``marked``. The Pod and the volume of each member that does not run are read from its cluster.
+    """
     views = health.samples[-1]["members"].get(database.key, {})
     away = {*marked, *health.unreachable}
     pods = [pod for pod in database.pods if database.get_context(pod) in clients.keys() - away]

@@ -22,7 +22,7 @@ def make_marks(
     """Return the content of the record of marks, with an entry for each context that will be marked.
 
     A context that is already marked keeps the author, the time and the evidence of its entry. An entry has the state
-    ``STATE_MARKING`` unless its mark was completed before. It also has the method of the update, the accepted risks
+    ``MarkState.MARKING`` unless its mark was completed before. It also has the method of the update, the accepted risks
     among ``refusals``, and the stand-in Services of the context's members. Nothing is written.
     """
     marks = dict(plan.state.marks)

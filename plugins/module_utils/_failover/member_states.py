@@ -23,9 +23,10 @@ _IF_FILLED_BY_ITSELF = {ReturnState.EMPTY: ReturnState.NEVER_MADE, ReturnState.U
 def read_member_states(plan: FailoverPlan, context: str) -> tuple[list[ReturningMember], dict[str, int]]:
     """Return the state of each member in a returned context, and the number of voters of each of their databases.
 
-    For a member that is not a healthy voter, its Pod and its volumes are read. Its state is unknown if that fails. If
-    an engine fills empty volumes by itself, as PostgreSQL does, an empty disk counts as ``NEVER_MADE`` and an unknown
-    state as ``BEHIND``, which users can accept.
+    The numbers are in a dictionary by database, and are 0 if no member returned the member list. Databases without an
+    engine in this collection are skipped. For a member that is not a healthy voter, its Pod and its volumes are read.
+    Its state is unknown if that fails. If an engine fills empty volumes by itself, as PostgreSQL does, an empty disk
+    counts as ``NEVER_MADE`` and an unknown state as ``BEHIND``, which users can accept.
     """
     members = []
     voters = {}
@@ -82,7 +83,10 @@ def _is_former(plan: FailoverPlan, context: str, database: Database) -> bool:
 
 
 def remove_ended_pods(plan: FailoverPlan, context: str) -> None:
-    """Delete the Pods of members in a context that have ended for good, so that KubeBlocks creates new ones."""
+    """Delete the Pods of members in a context that have ended for good, so that KubeBlocks creates new ones.
+
+    Databases without an engine in this collection are skipped. The Pods are deleted in check mode too. Raises ApiError.
+    """
     client = plan.clients[context]
     for database in plan.health.databases.supported:
         for pod in database.members_in(context):

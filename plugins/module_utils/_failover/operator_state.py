@@ -58,7 +58,10 @@ class OperatorState:
         return [name for name in self.contexts if name in marked]
 
     def is_applied(self, marked: Sequence[str]) -> bool:
-        """Return whether every Deployment of the operator has exactly these contexts disabled, in this order."""
+        """Return whether every Deployment of the operator has exactly these contexts disabled, in this order.
+
+        The result is True if the operator has no Deployment.
+        """
         return all(get_disabled_contexts(body) == list(marked) for body in self.deployments)
 
     @property
@@ -67,7 +70,11 @@ class OperatorState:
         return {context: entry["uid"] for context, entry in self.record.items()}
 
     def get_identity(self, context: str) -> ContextIdentity:
-        """Return the recorded and the observed UID, address and CA of a context."""
+        """Return the recorded and the observed UID, address and CA of a context.
+
+        The recorded part is None if the record of contexts lacks the context, and the observed part is None if the
+        kubeconfig of this host lacks it. The observed UID is "" if the cluster did not respond or was not queried.
+        """
         observed = {**self.servers[context], "uid": self.uids.get(context, "")} if context in self.servers else None
         return ContextIdentity(self.record.get(context), observed)
 
@@ -154,7 +161,11 @@ def _responds(identity: ContextIdentity) -> bool:
 def _make_affected_database(
     state: OperatorState, health: HealthReport, database: Database, marked_after: Sequence[str]
 ) -> AffectedDatabase:
-    """Describe a database's contexts, its running operations, and its quorum without the marked contexts."""
+    """Describe a database's contexts, its running operations, and its quorum without the marked contexts.
+
+    The quorum is None if it cannot be calculated. ``is_unknown`` is then True, unless the database has no engine in
+    this collection. The result also says whether the operator has yet to observe a change of the Cluster.
+    """
     name = f"{database.namespace}/{database.name}"
     quorum = health.quorum_without(database.key, marked_after)
     cluster = (health.databases.clusters or {}).get(name) or {"metadata": {}}
@@ -196,9 +207,10 @@ def select_reachable(clients: Mapping[str, Client], contexts: Sequence[str]) -> 
 
 
 def _read_uids(clients: Mapping[str, Client], contexts: Sequence[str]) -> dict[str, str]:
-    """Return the cluster UID of each named context that responds.
+    """Query the named contexts in parallel, and return the UID of each cluster by context.
 
-    One slow response must not look like a dead context, so a failed query is repeated.
+    A context is left out if it has no client or does not respond. One slow response must not look like a dead context,
+    so a failed query is repeated once.
     """
     known = [context for context in contexts if context in clients]
     return query_with_retry(known, lambda context: read_cluster_uid(clients[context]), _UID_TIMEOUT)

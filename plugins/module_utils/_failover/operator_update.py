@@ -106,7 +106,10 @@ class OperatorRelease:
             )
 
     def _read_record(self) -> tuple[Mapping[str, Any], str]:
-        """Return Helm's newest record of the release, and why Helm cannot upgrade from it, or "" if Helm can."""
+        """Return Helm's newest record of the release, and why Helm cannot upgrade from it, or "" if Helm can.
+
+        The record is empty if the release has none.
+        """
         releases = [each for each in list_releases(self.client, self.namespace) if each["name"] == self.release]
         if not releases:
             return {}, "it has no record in the cluster"
@@ -132,7 +135,11 @@ class OperatorRelease:
         return find_manual_change(recorded, deployments) or find_unexpected_change(recorded, rendered, marked)
 
     def _run_helm_upgrade(self, record: Mapping[str, Any], values: Mapping[str, Any], options: Sequence[str]) -> str:
-        """Run ``helm upgrade`` without hooks, with the chart from Helm's record, and return its output."""
+        """Run ``helm upgrade`` without hooks, with the chart from Helm's record, and return its output.
+
+        ``options`` are further arguments for Helm. Unless they ask for a dry run, the release is really upgraded to
+        ``values``. Raises ModuleError if Helm fails.
+        """
         with tempfile.TemporaryDirectory(prefix="kubeblocks.multicluster.") as folder:
             unpack_chart(record["chart"], Path(folder))
             command = [self.helm, "upgrade", self.release, folder, "--namespace", self.namespace, "--values", "-"]

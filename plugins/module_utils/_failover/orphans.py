@@ -87,7 +87,10 @@ def _make_cluster(cluster: Mapping[str, Any], components: Iterable[Mapping[str, 
 
 
 def _count_ordinals(spec: Mapping[str, Any]) -> int:
-    """Return how many ordinals the members of a component can have, including those of offline members."""
+    """Return how many ordinals the members of a component can have, including those of offline members.
+
+    The result is 2**31, which stands for no limit, if the user chooses the ordinals.
+    """
     if spec.get("flatInstanceOrdinal") or spec.get("ordinals"):  # the user chooses ordinals, from KubeBlocks 1.1 on
         return _UNLIMITED
     return int(spec.get("replicas", 0)) + len(spec.get("offlineInstances") or [])
@@ -172,7 +175,7 @@ def _read_metadata(client: Client, body: Mapping[str, Any]) -> Mapping[str, Any]
 
 
 def _add_label(client: Client, path: str, metadata: Mapping[str, Any]) -> None:
-    """Label an object as adopted, unless it has changed since its metadata was read."""
+    """Label an object as adopted, or raise ApiError with a conflict if it has changed since ``metadata`` was read."""
     client.patch(path, {"metadata": {**_make_precondition(metadata), "labels": dict(ADOPTED_LABEL)}})
 
 

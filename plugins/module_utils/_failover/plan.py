@@ -79,9 +79,10 @@ def make_control_plane_client(module: Module) -> Client:
 def collect_health(module: Module[FailoverSpec]) -> HealthReport:
     """Observe all contexts and return the health report on which a failover or a failback decides.
 
-    If the named contexts are already marked, or are assumed to be dead in a simulation, one sample is enough, and the
-    options ``window`` and ``samples`` of the module are overwritten for that. Raises ModuleError for invalid options,
-    and ApiError if the control plane does not respond.
+    That takes one or two times ``window`` seconds, and may create a temporary Pod in the control plane. If the contexts
+    that a failover names are already marked, or in a simulation, one sample is enough, and the options ``window`` and
+    ``samples`` of the module are overwritten for that. In a simulation, the report shows the named contexts as dead.
+    Raises ModuleError for invalid options, and ApiError if the control plane does not respond.
     """
     require_valid_options(module)
     spec = module.spec
@@ -112,7 +113,11 @@ def open_plan(module: Module[FailoverSpec], health: HealthReport) -> Iterator[Fa
 
 
 def _make_plan(module: Module[FailoverSpec], client: Client, health: HealthReport) -> FailoverPlan:
-    """Read the state of the operator, and determine which contexts this run marks or unmarks."""
+    """Read the state of the operator, and return a FailoverPlan with the contexts that this run marks or unmarks.
+
+    If the user names no context, these are all dead or all marked ones. Raises ModuleError if the health report lacks
+    the Clusters, or if a context to unmark is no data plane of the inventory.
+    """
     spec = module.spec
     clients = Contexts(spec).clients()
     # Contexts that did not respond are not queried again, because each timeout would delay the failover.
@@ -141,7 +146,7 @@ def _make_plan(module: Module[FailoverSpec], client: Client, health: HealthRepor
 
 
 def _require_recent(client: Client, age: float) -> None:
-    """Raise ModuleError if a health report that is ``age`` seconds old is too old for a decision."""
+    """Raise ModuleError if ``age``, the seconds since a health report was completed, is more than a minute."""
     if age > _MAX_HEALTH_AGE:
         raise ModuleError(
             f"{client.context}: cannot decide with a health report that is {age:.0f} s old: another run held the Lease "

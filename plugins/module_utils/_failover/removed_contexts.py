@@ -58,7 +58,7 @@ def _update_policy(client: Client, marks: Marks, marked: list[str]) -> None:
 def _delete_credentials(module: Module, client: Client, in_use: list[str]) -> list[str]:
     """Remove the contexts that are not in use from the operator's Secret, and return their names.
 
-    Raises ApiError with a conflict if somebody changes the Secret at the same time.
+    Check mode only returns the names. Raises ApiError with a conflict if somebody changes the Secret at the same time.
     """
     namespace = module.spec.operator_namespace
     name = module.spec.secret

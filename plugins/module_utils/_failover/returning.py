@@ -55,8 +55,9 @@ def connect_survivors(module: Module[FailoverSpec]) -> bool:
     """Update the links between the unmarked clusters before a failover, and return whether any was out of date.
 
     If a load balancer got another address before a cluster died, the other members have no majority until they know
-    that address. ``site`` cannot correct it, because it does not run until the dead cluster is marked. A simulation
-    changes nothing.
+    that address. ``site`` cannot correct it, because it does not run until the dead cluster is marked. A cluster that
+    does not respond, or is not the recorded one, is skipped, and an error for one database is only a warning. Check
+    mode writes nothing, and a simulation returns False at once.
     """
     control = make_control_plane_client(module)
     contexts = Contexts(module.spec)
@@ -135,7 +136,11 @@ def _is_seen_by_control_plane(plan: FailoverPlan, context: str) -> bool:
 
 
 def _find_credential_problem(plan: FailoverPlan, context: str, new_token: str | None) -> str:
-    """Return why the operator's own token does not work in the context, or "" if it has all needed permissions."""
+    """Return why the operator's own token does not work in the context, or "" if it has all needed permissions.
+
+    The API server of the context is asked with ``new_token``, or else with the token in the operator's Secret. A
+    missing token and a failed request are returned as reasons too.
+    """
     token = new_token or plan.state.secret.get(token_key(context), "")
     if not token:
         return "its Secret has no token for this context"

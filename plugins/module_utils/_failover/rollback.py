@@ -111,7 +111,10 @@ def _restore_operator(plan: FailoverPlan) -> None:
 
 
 def _restore_stand_ins(plan: FailoverPlan) -> None:
-    """Create and delete stand-in Services so that they fit the marks from before this run."""
+    """Create and delete stand-in Services so that they fit the marks from before this run.
+
+    Clusters that do not respond now are skipped.
+    """
     before = plan.marked_before
     reachable = select_reachable(plan.clients, [name for name in plan.state.contexts if name not in before])
     steps = plan_stand_ins(reachable, plan.health.databases, before, plan.health.members).steps

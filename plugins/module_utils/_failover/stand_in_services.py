@@ -102,9 +102,10 @@ def _make_ingress(address: str) -> dict[str, str]:
 
 
 def _find_address_problems(client: Client) -> list[str]:
-    """Return a warning if the cluster's Kubernetes is too old for ``ipMode``, and otherwise an empty list.
+    """Read a cluster's version, and return a list with one message if its Kubernetes is too old for ``ipMode``.
 
-    Without ``ipMode``, the Pods of the cluster cannot reach the address of a stand-in Service.
+    Otherwise the list is empty. Without ``ipMode``, the Pods of the cluster cannot reach the address of a stand-in
+    Service.
     """
     version = read_version(client)
     if supports_ip_mode(version):
@@ -123,7 +124,8 @@ def _plan_for_database(
     """Plan the stand-in Services of one database in one unmarked context, and the deletion of all others.
 
     ``urls`` maps each member to the host of its peer URL. A member without one keeps the address of its existing
-    stand-in Service.
+    stand-in Service. Contexts that are marked or missing in ``clients`` are skipped. If a Service cannot be planned,
+    for example because the address is unknown, ``missing`` of the result has a message. Nothing is written.
     """
     lost = database.unavailable_members(marked)
     host_context = rules.choose_host(database, marked)

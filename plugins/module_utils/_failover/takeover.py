@@ -61,8 +61,8 @@ def create_clusters(
     """Create the missing Cluster of each database that has members, from its copies in the data planes.
 
     Returns the ``namespace/name`` of the Clusters that were created, or would be in check mode, and a dictionary with
-    the reason for each Cluster that could not be created. ``objects`` is the result of ``list_objects``. Raises
-    ApiError.
+    the reason for each Cluster that could not be created. The namespace, the TLS files and the configuration of a
+    Cluster are created with it. ``objects`` is the result of ``list_objects``. Raises ApiError.
     """
     existing = list_clusters(control)
     copies = {context: _read_copies(client) for context, client in clients.items()}
@@ -113,9 +113,11 @@ def _read_copies(client: Client) -> dict[str, dict[str, Any]]:
 def _create(
     module: Module, control: Client, clients: Mapping[str, Client], copy: Mapping[str, Any], database: Database
 ) -> None:
-    """Create a Cluster in the control plane from its copy, after all that the Cluster needs.
+    """Create a Cluster in the control plane from its copy, after preparing all that the Cluster needs.
 
-    That is its ComponentDefinition, its namespace, its TLS files, and the ConfigMap with its configuration.
+    The engine prepares the takeover, and the ComponentDefinition is awaited for up to two minutes. The namespace, the
+    TLS files and the ConfigMap with the configuration of an etcd are created if they are missing. Raises ApiError and
+    ModuleError.
     """
     cluster = copy["cluster"]
     engine = find_engine(database.definition or database.component)
@@ -175,8 +177,9 @@ def _await_owners(
 ) -> dict[rules.Key, str]:
     """Wait until the operator has created the Components and InstanceSets, and return the UIDs of all of them.
 
-    The operator creates them soon after their Cluster. Only those of the Clusters in ``running`` are awaited. A timeout
-    raises ModuleError for a supported database, and is a warning for any other. Check mode does not wait.
+    The UIDs are keyed by kind, namespace and name. The operator creates the objects soon after their Cluster. Only
+    those of the Clusters in ``running`` are awaited. A timeout raises ModuleError for a supported database, and is a
+    warning for any other. Check mode does not wait.
     """
     owners: dict[rules.Key, str] = {}
     expected = rules.list_expected_owners(

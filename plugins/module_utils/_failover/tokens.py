@@ -24,8 +24,9 @@ _SHORTEST_LIFETIME = 600  # seconds; API servers refuse to create shorter tokens
 def create_new_tokens(plan: FailoverPlan) -> dict[str, str]:
     """Return a new token for each available context whose token is overdue, or is refused by its API server.
 
-    Kubernetes does not store a token, so this changes nothing. A new token gets the lifetime of the old one. In check
-    mode, it only serves to test the operator's rights, and lasts ten minutes.
+    The tokens are keyed by context. A context is available if it responds, is the recorded cluster, and will not be
+    marked after this run. Kubernetes does not store a token, so this changes nothing. A new token gets the lifetime of
+    the old one. In check mode, it only serves to test the operator's rights, and lasts ten minutes.
 
     Raises ModuleError if a token that no longer works cannot be replaced, because the operator would not start. That is
     only a warning for a token that still works, and for a returning context, which failback refuses by itself.
@@ -73,7 +74,8 @@ def _list_available(plan: FailoverPlan) -> list[str]:
 def _find_refused(plan: FailoverPlan, names: list[str]) -> set[str]:
     """Return those of these contexts whose API server says that the operator's token is not valid.
 
-    A context is not asked if the operator uses another address, because a proxy may refuse all tokens but its own.
+    A context is not asked if the operator uses another address, because a proxy may refuse all tokens but its own. Such
+    a context is left out, and so is one that does not answer.
     """
     contexts = Contexts(plan.module.spec)
 

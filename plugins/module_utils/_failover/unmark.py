@@ -76,8 +76,9 @@ def unmark_contexts(module: Module[FailoverSpec]) -> dict[str, Any]:
     """Remove the marks of the requested contexts, or of all marked contexts if none is named.
 
     Before any check, this stops former members and prepares the returning members, so even a refused run may write to
-    clusters. It then handles orphans, updates the operator, waits until the members vote, and moves leaders back to
-    their homes. Returns the result of the module ``context_mark``.
+    clusters. It then renews the operator's tokens that are overdue or revoked, handles orphans, updates the operator,
+    waits until the members vote, and moves leaders back to their homes. Returns the result of the module
+    ``context_mark``.
 
     Raises ModuleError with all refusals that were not accepted, or if the operator does not work or members do not vote
     afterwards.
@@ -181,6 +182,9 @@ def _apply(
 ) -> dict[str, Any]:
     """Remove the marks: handle orphans, update the operator, wait for it, and then lift the protections.
 
+    Before the update, Pods of members that have ended are deleted, and so are the stand-in Services that are no longer
+    needed. The order of Pod creation, the admission policy and the record of marks follow when the operator works.
+
     Returns the report of the rollout. If the update fails or the operator does not work, the previous marks are as a
     rule restored, and the error is raised. Orphans that were deleted are not restored.
     """
@@ -211,7 +215,9 @@ def _apply(
 def _handle_orphans(plan: FailoverPlan, orphans: OrphansByContext) -> None:
     """Delete or adopt the orphans as the option ``orphans`` says, and always delete keepers without a database.
 
-    A keeper is deleted if its Cluster no longer exists, or no longer has the keeper's context in its placement.
+    With ``report``, the orphans stay as they are. A PersistentVolumeClaim is only deleted if the option
+    ``delete_claims`` names it. A keeper is deleted if its Cluster no longer exists, or no longer has the keeper's
+    context in its placement.
     """
     spec = plan.module.spec
     clusters = read_clusters(plan.control_plane)
@@ -227,9 +233,10 @@ def _handle_orphans(plan: FailoverPlan, orphans: OrphansByContext) -> None:
 
 
 def _await_running_members(module: Module[FailoverSpec], contexts: Sequence[str]) -> None:
-    """Give the members that run in these contexts time to find the other members again.
+    """Wait until the members that run in these contexts vote in a quorum again.
 
-    A timeout is no error, because the checks decide afterwards.
+    Members that do not answer are not awaited. The wait ends after 150 seconds, or after ``members_timeout`` if that is
+    shorter. A timeout is no error, because the checks decide afterwards.
     """
     sampler = _make_patient_sampler(module)
     databases = sampler.read_databases()
@@ -262,8 +269,8 @@ def _require_voting_members(plan: FailoverPlan) -> None:
 def _make_patient_sampler(module: Module[FailoverSpec]) -> HealthSampler:
     """Return a sampler for members that are catching up, and whose nodes are therefore busy.
 
-    Queries that time out would go on running on those nodes, and delay the next queries. So this sampler asks little,
-    and waits long.
+    Queries that time out would go on running on those nodes, and delay the next queries. So this sampler does not let
+    members check the API servers, and has a ``request_timeout`` of at least 20 seconds.
     """
     patient = replace(module.spec, request_timeout=max(module.spec.request_timeout, _ANSWER_SECONDS))
     return replace(HealthSampler.of(patient), checks_api_servers=False)
@@ -275,7 +282,10 @@ def _await_members(module: Module, list_waiting: Callable[[], list[str]], timeou
 
 
 def _find_absent_voters(sampler: HealthSampler, databases: Databases, contexts: Sequence[str]) -> list[_AbsentVoter]:
-    """Ask all members once, and return those in these contexts that do not vote in a quorum."""
+    """Ask all members once, and return those in these contexts that do not vote in a quorum.
+
+    A member that does not answer is in the result too. Databases without an engine in this collection are skipped.
+    """
     sample = sampler.sample(0.0, databases, ControlPlaneProbe("not needed"))
     absent = []
     for database in databases.supported:

@@ -784,6 +784,9 @@ def find_kind(finding_id: str) -> Kind | None:
 
 
 def get_acceptance(finding_id: str) -> Acceptance:
-    """Return how a person can accept the finding with this id. An unknown id can never be accepted."""
+    """Return the Acceptance that says with which variable a person can accept the finding with this id.
+
+    The result is NEVER for an id that is not in this catalog.
+    """
     kind = find_kind(finding_id)
     return kind.acceptance if kind else NEVER

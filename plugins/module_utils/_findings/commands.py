@@ -36,7 +36,7 @@ class Command:
 
 
 def _format_variable(name: str, value: str) -> str:
-    """Return the argument of ``-e`` for a variable.
+    """Return the argument of ``-e`` for a variable, which is usually ``name=value``.
 
     Ansible would read a second variable after a space, so a value with unusual characters is given as JSON.
     """

@@ -43,7 +43,10 @@ class Finding:
 
     @property
     def acceptable(self) -> bool:
-        """Return whether a person can accept this finding by its id."""
+        """Return whether a person can accept this finding by its id.
+
+        The result is also True for a kind of finding that stops no run, and False for an id that the catalog lacks.
+        """
         return catalog.get_acceptance(self.id) != catalog.NEVER
 
     def as_dict(self) -> dict[str, Any]:
@@ -77,7 +80,10 @@ class Finding:
 def advise(
     finding_id: str, subject: str, message: str, command: Command, severity: Severity = Severity.WARN
 ) -> Finding:
-    """Return a finding whose whole remedy is to run one command."""
+    """Return a finding whose whole remedy is to run one command.
+
+    The finding is a warning by default. It has ``command``, the remedy ``Run <command>``, and no impact.
+    """
     return Finding(finding_id, subject, message, remediation=f"Run {command}", severity=severity, command=command)
 
 

@@ -66,7 +66,11 @@ def _say(*words: object) -> None:
 
 
 def _connect(seconds: int, **address: str) -> Any:
-    """Connect to the local PostgreSQL as the superuser, with a timeout of ``seconds`` for each statement."""
+    """Connect to the local PostgreSQL as the superuser, with a timeout of ``seconds`` for each statement.
+
+    Returns a connection of psycopg2 that commits each statement at once. ``address`` overrides its parameters, such as
+    ``dbname``. Raises the errors of psycopg2.
+    """
     import psycopg2  # the image has it, and the Ansible host does not
 
     own = {"host": str(places.TEMPORARY), "user": "postgres", "dbname": "postgres", "connect_timeout": min(seconds, 5)}
@@ -95,14 +99,18 @@ def _read_rows(connection: Any, statement: str) -> list[str]:
 
 
 def _connect_to_patroni(seconds: float) -> HTTPConnection:
-    """Return an HTTPS connection to the local Patroni that does not check its certificate."""
+    """Return an HTTPS connection to the local Patroni that does not check its certificate.
+
+    The connection is only opened by the first request. ``seconds`` is its timeout.
+    """
     return HTTPSConnection("127.0.0.1", API_PORT, timeout=seconds, context=tls.make_unverified_context())
 
 
 def _get(path: str, seconds: float) -> str:
     """Return the first line of Patroni's answer for this path, or "" unless the status is 200.
 
-    The path ``state`` is asked of the guard instead.
+    ``path`` has no leading slash. The path ``state`` is asked of the guard instead, and without the timeout
+    ``seconds``. Raises OSError or HTTPException if there is no answer.
     """
     with closing(_connect_to_patroni(seconds)) as connection:
         if path == "state":
@@ -173,7 +181,8 @@ def _describe_container() -> MemberReport:
 def _read_state(seconds: float, apis: Mapping[str, str], peers: Mapping[str, str]) -> MemberReport:
     """Return a report with what Patroni and the guard say within ``seconds``, and with the container's facts.
 
-    ``apis`` and ``peers`` map contexts and members to URLs. The report says which of those respond.
+    An answer that fails or comes too late is an empty text in the report. ``apis`` and ``peers`` map contexts and
+    members to URLs. The report says which of those respond.
     """
     questions = {path: partial(_get, path, seconds) for path in ("patroni", "cluster", "config", "state")}
     questions |= {url: partial(_reach, url) for url in (*apis.values(), *peers.values())}
@@ -190,7 +199,11 @@ def _read_state(seconds: float, apis: Mapping[str, str], peers: Mapping[str, str
 
 
 def _query_until(end: float, queries: Mapping[str, str]) -> dict[str, str]:
-    """Return the value of each query that has succeeded before ``end``, a time of the monotonic clock, by its name.
+    """Run SQL queries as the superuser, and return by name the value of each that has succeeded, as text.
+
+    ``queries`` maps names to queries, each of which gets two seconds. A query that fails is left out, and so is one
+    that has not ended at ``end``, a time of the monotonic clock. The result is empty if PostgreSQL accepts no
+    connection.
 
     A server process that waits for its disk ignores ``statement_timeout``, so the client has to set the limit.
     """
@@ -211,7 +224,11 @@ def _query_until(end: float, queries: Mapping[str, str]) -> dict[str, str]:
 
 
 def _make_report(seconds: float, queries: Mapping[str, str]) -> MemberReport:
-    """Return a report with the state of this member, and with the values of those SQL queries that succeed."""
+    """Return a report with the state of this member, and with the values of those SQL queries that succeed.
+
+    Patroni and the guard get ``seconds`` for their answers, and the whole report gets 2.5 times as long. ``queries``
+    maps names to queries, whose values the report has in ``answers``.
+    """
     end = time.monotonic() + _REPORT_TIMEOUTS * seconds
     state = _read_state(seconds, {}, {})
     if not queries:
@@ -231,7 +248,8 @@ def report(seconds: str, queries: str) -> None:
 def _log_in(user: str, **address: Any) -> Any:
     """Connect to PostgreSQL as this account with each of its passwords, and return the first connection.
 
-    This uses the settings of a normal client, because PgBouncer refuses those of ``_connect``.
+    This uses the settings of a normal client, because PgBouncer refuses those of ``_connect``. Raises the error of
+    psycopg2 if the last password fails too.
     """
     import psycopg2
 
@@ -275,7 +293,8 @@ def try_ports(seconds: str) -> None:
 def _read_certificates() -> list[str]:
     """Return the certificates that PostgreSQL and Patroni show, and those in the mounted files, in PEM.
 
-    The files count too, because some programs read them again for each connection.
+    The files count too, because some programs read them again for each connection. A server that does not listen adds
+    an empty text to the list. What cannot be read for another reason is left out.
     """
     found = []
     with suppress(OSError):  # a Secret is being replaced
@@ -315,7 +334,8 @@ def probe(*apis: str) -> None:
 def _time_connection(target: str) -> str:
     """Open five TCP connections to ``HOST:PORT``, and return the microseconds of each, separated by spaces.
 
-    The name is resolved before that, because DNS can take longer than the network, and clients seldom ask it.
+    The name is resolved before that, because DNS can take longer than the network, and clients seldom ask it. Raises
+    OSError if the name is unknown, or if a connection fails or takes more than a second.
     """
     host, _colon, port = target.rpartition(":")
     address = socket.getaddrinfo(host.strip("[]"), port, type=socket.SOCK_STREAM)[0][4]
@@ -328,7 +348,10 @@ def _time_connection(target: str) -> str:
 
 
 def time_connections(*targets: str) -> None:
-    """Print a line for each ``HOST:PORT`` that can be reached, with the microseconds of five TCP connects."""
+    """Print a line for each ``HOST:PORT`` that can be reached, with the microseconds of five TCP connects.
+
+    A line begins with its target. A target is left out unless all five connections are made within two seconds.
+    """
     for target, times in _ask_all({each: partial(_time_connection, each) for each in targets}, _REACH_SECONDS).items():
         _say(target, times)
 
@@ -352,7 +375,11 @@ def _end_blockers(pid: int) -> None:
 
 
 def _roll_back_prepared(database: str, transaction: str) -> None:
-    """Roll back this prepared transaction. PostgreSQL only allows that in the database in which it was prepared."""
+    """Roll back a prepared transaction in the SQL database ``database``, if the transaction still exists.
+
+    ``transaction`` is the numeric ID as text, and not the name. PostgreSQL only allows the rollback in the SQL database
+    in which the transaction was prepared.
+    """
     with closing(_connect(5, dbname=database)) as connection:
         cursor = connection.cursor()
         cursor.execute("SELECT gid FROM pg_prepared_xacts WHERE transaction::text = %s", [transaction])
@@ -416,7 +443,10 @@ def make_hold_command(*last: str) -> list[str]:
 
 
 def await_replay(seconds: float) -> bool:
-    """Wait until both other members have replayed what this primary has now, and return whether they did in time."""
+    """Wait until both other members have replayed what this primary has now, and return whether they did in time.
+
+    The result is also False if the local PostgreSQL does not answer, or is no primary.
+    """
     import psycopg2
 
     end = time.monotonic() + seconds
@@ -438,7 +468,8 @@ def pausing_poolers(seconds: int) -> Iterator[None]:
     """Make a checkpoint, and let the poolers pause during a block that asks Patroni to stop the primary.
 
     ``seconds`` limits the checkpoint. Patroni lets the poolers pause too, but the proxies may end sessions before that.
-    If the primary still runs after the block, for example because Patroni has refused, the poolers go on at once.
+    If the primary still runs after the block, for example because Patroni has refused, the poolers go on at once. The
+    block also runs if the checkpoint or the pause has failed.
     """
     import psycopg2
 

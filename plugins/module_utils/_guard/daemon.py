@@ -124,9 +124,10 @@ class Guard:
             patroni_api.reload()
 
     def choose_passwords(self) -> None:
-        """Find out which passwords of the replicator and the rewinder the member that has this vote accepts.
+        """Find out which passwords of the replicator and the rewinder the primary accepts, and use those from now on.
 
-        That member is only asked while a password is being changed.
+        The primary is the member that this member has voted for, and is only asked while a password is being changed.
+        Nothing happens without such a vote. ``get_password`` returns the chosen passwords.
         """
         vote = self.member.describe().vote
         if vote and vote.member:
@@ -153,7 +154,8 @@ class Guard:
     def probe(self) -> None:
         """Ask the other guards for their states, and update the routes that the proxies may use.
 
-        This never waits, so it goes on while the disk hangs.
+        The questions run in the background, so the routes follow from the answers to earlier calls. This never waits,
+        so it goes on while the disk hangs.
         """
         self.peers.probe(is_calm=self.is_calm())
         self._update_routes()
@@ -180,6 +182,9 @@ class Guard:
     def revive_server(self) -> None:
         """Restart a Patroni that keeps its server stopped while the others need its vote.
 
+        Call this once a second. Patroni is only restarted when several calls in a row have found that, and rewinds are
+        then forbidden for as long as the vote is needed.
+
         Once Patroni has decided on a rewind, it waits for that for as long as another member has the leader key. That
         member may never become the primary without this vote. A new Patroni finds no primary, and starts the server.
         """
@@ -194,7 +199,7 @@ class Guard:
         _restart_patroni("it does not start PostgreSQL, and an election needs this member")
 
     def revive_patroni(self) -> None:
-        """Restart a Patroni whose main loop is stuck. PostgreSQL and its sessions go on.
+        """Restart Patroni when four calls in a row have found its main loop stuck. PostgreSQL keeps running.
 
         Patroni waits for ever for the answer of a server that has frozen, because the kernel there keeps the connection
         alive. The liveness probe would end the whole container, and a minute later. A member that works is spared the
@@ -247,7 +252,10 @@ class Guard:
         return _REPLICA_SECONDS if own.has_primary and own.is_serving and is_heard else _BUSY_SECONDS
 
     def is_calm(self) -> bool:
-        """Check whether this member works, as a primary whose commits are confirmed or as a replica of one."""
+        """Check whether this member works, as a primary whose commits are confirmed or as a replica of one.
+
+        A replica only works while it streams, and the guard of its primary has answered within the last second.
+        """
         return self.choose_pause() != _BUSY_SECONDS
 
     def repeat(self, step: Callable[[], None], pause: float = 0) -> None:
@@ -342,7 +350,11 @@ class PeerHandler(Handler):
         super().handle_one_request()
 
     def do_GET(self) -> None:
-        """Answer a request for the metrics, or a proxy's check of the route ``read`` or ``write``."""
+        """Answer a request for the metrics, or a proxy's check of the route ``read`` or ``write``.
+
+        A check first waits a few seconds for the route to change. Its status is then 200 if the route is open, and 503
+        if not. Any other path gets 404.
+        """
         if self.path == "/metrics":
             body = _measure(self.guard, int(time.monotonic()))
             self.answer(HTTPStatus.OK, body, {"Content-Type": metrics.CONTENT_TYPE})
@@ -389,7 +401,8 @@ class LocalHandler(Handler):
     def do_POST(self) -> None:
         """Carry out the command ``promote``, ``alone`` or ``cancel-switchover`` that the path names.
 
-        The status is 200 if the command is done, 409 if it is refused or unknown, and 503 after an error.
+        The status is 200 if the command is done, 409 if it is refused or unknown, and 503 after an error. ``promote``
+        starts the election and waits for its end, and gets 200 even if this member was not promoted.
         """
         command, *numbers = self.path[1:].split("/")
         try:
@@ -406,7 +419,10 @@ class LocalHandler(Handler):
             self.answer(HTTPStatus.OK if is_done else HTTPStatus.CONFLICT)
 
     def _await_promotion(self) -> None:
-        """Wait until PostgreSQL is the primary or stops, or until Patroni cancels the hook."""
+        """Let the guard hold an election, and wait until PostgreSQL is the primary or stops.
+
+        The wait has no time limit, but also ends if Patroni cancels its hook ``pre_promote``.
+        """
         hook = select.poll()  # select() fails if strangers have opened a thousand connections
         hook.register(self.connection, select.POLLIN)
         self.guard.hooks.add(self)

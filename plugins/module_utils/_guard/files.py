@@ -39,7 +39,10 @@ def sync(path: Path) -> None:
 
 @contextmanager
 def lock_starts() -> Iterator[None]:
-    """Keep a server or a rewind from starting in this block, so that what the caller has seen stays true."""
+    """Keep a server or a rewind from starting in this block, so that what the caller has seen stays true.
+
+    This first waits, without a time limit, for a file lock that the wrappers of Patroni also take.
+    """
     with (TEMPORARY / "start-lock").open("w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
         yield
@@ -52,7 +55,10 @@ def allow_many_files() -> None:
 
 
 def link_data() -> None:
-    """Create the symbolic link through which Patroni finds the data, and so declare that the data is whole."""
+    """Create the symbolic link through which Patroni finds the data, and so declare that the data is whole.
+
+    Raises FileExistsError if the symbolic link exists already.
+    """
     DATA.symlink_to(FILES.name)
     sync(DATA.parent)
 
@@ -102,7 +108,7 @@ def write_vote(vote: Vote) -> None:
 
 
 def take_passwords() -> None:
-    """Delete the files with the passwords for streaming, copying and rewinding from the primary.
+    """Delete this member's password files, so that it can no longer stream, copy or rewind from a primary.
 
     This does not end the connections that exist.
     """

@@ -43,7 +43,12 @@ def _start(module: str) -> int:
 
 
 def main() -> int:
-    """Start and supervise the programs of a member, and return Patroni's exit code when it ends for good."""
+    """Start and supervise the programs of a member, and return Patroni's exit code when it ends for good.
+
+    A guard or a schedule that ends is started again. Patroni is only started again after SIGUSR1 or SIGUSR2. If a
+    signal has killed Patroni, the result is the number of that signal. Raises SystemExit if Patroni has not ended
+    ``STOP_SECONDS`` after it was asked to stop.
+    """
     LEAVING.unlink(missing_ok=True)  # it is still there if a failed probe has restarted this container
     make_reserve()
     patroni = _start(_PATRONI)

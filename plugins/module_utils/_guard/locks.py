@@ -36,8 +36,8 @@ _logger = logging.getLogger(__name__)
 def free_lock_table(session: Session) -> None:
     """End the session with the most locks if PostgreSQL's lock table is full.
 
-    ``session`` must be connected already, because it could not connect while the table is full. Raises ServerError and
-    OSError.
+    No session is ended unless it has more locks than ``max_locks_per_transaction``. ``session`` must be connected
+    already, because it could not connect while the table is full. Raises ServerError and OSError.
     """
     try:
         session.query(_TAKE_LOCKS)

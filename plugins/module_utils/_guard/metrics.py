@@ -59,7 +59,9 @@ def describe_archiving() -> dict[str, Any]:
 def measure_members(own: State, others: Sequence[State]) -> Iterator[Sample]:
     """Yield the metrics of the database: whether it can write, which members work, and their waits and lags.
 
-    ``others`` are the states of the members that this guard hears.
+    Each metric is a pair of its name with its labels, and its value. ``others`` are the states of the members that this
+    guard hears, and a member that is not heard counts as not working. The waits, in seconds, and the lags, in bytes,
+    are left out if there is no elected primary.
     """
     primary = max(filter(is_winner, [own, *others]), key=lambda each: each.number, default=None)
     standbys = [each for each in (own, *others) if each.role in STANDBYS]
@@ -84,7 +86,9 @@ def parse_expiry(certificate: str) -> float:
 def measure_container(*, has_backups: bool) -> Iterator[Sample]:
     """Yield the metrics of this member's volume, its certificates and, if it has backups, its archive.
 
-    Raises OSError while a Secret is being replaced.
+    Each metric is a pair of its name and its value, in bytes or seconds. An age that is unknown is left out, but the
+    age of the base backup is infinite if the archive was listed and has none. Raises OSError while a Secret is being
+    replaced.
     """
     space = shutil.disk_usage(places.VOLUME)
     yield "volume_free_bytes", space.free

@@ -157,7 +157,8 @@ def read_pid_file() -> list[str]:
 def read_process(pid: int | str, file: str) -> str:
     """Return the content of a file in ``/proc/PID``, such as ``comm``, or "" if the process has ended.
 
-    Other errors are raised. A guard that has no file descriptors left must not conclude that a WAL receiver has ended.
+    The result is also "" if the file may not be read. Other errors are raised: a guard that has no file descriptors
+    left must not conclude that a WAL receiver has ended.
     """
     try:
         return (PROCESSES / str(pid) / file).read_text(errors="replace")
@@ -168,7 +169,8 @@ def read_process(pid: int | str, file: str) -> str:
 def read_processes(file: str) -> dict[int, str]:
     """Map the ID of each process to the content of this file in its folder ``/proc/PID``. Raises OSError.
 
-    ``Path.glob`` is of no use here, because it raises ProcessLookupError if a process ends at the wrong moment.
+    A process is left out if its file is empty, gone, or may not be read. ``Path.glob`` is of no use here, because it
+    raises ProcessLookupError if a process ends at the wrong moment.
     """
     pids = [int(folder.name) for folder in PROCESSES.iterdir() if folder.name.isdecimal()]
     return {pid: content for pid in pids if (content := read_process(pid, file))}
@@ -188,7 +190,7 @@ def read_run() -> tuple[str, str]:
 
 
 def find_processes(kind: str) -> dict[int, str]:
-    """Return the ID and the title of each process of PostgreSQL of this kind, such as startup or walreceiver.
+    """Map the ID of each PostgreSQL process of this kind, such as ``startup`` or ``walreceiver``, to its title.
 
     A session of a user with such a name is left out: its title has an address in brackets.
     """

@@ -186,7 +186,11 @@ class Server:
         return self._describe_standby(run, row)
 
     def _ask(self, run: str, *, is_primary: bool) -> _StandbyRow | _PrimaryRow | None:
-        """Query the server's role in the background, and return the row, or None if it failed or is not there yet."""
+        """Query the server's role in the background, and return the row, or None if it failed or is not there yet.
+
+        This waits until at most a second after the query began. No second query is sent while one is open, so a later
+        call can return its row. A row from another run of the server than ``run`` is discarded.
+        """
         if self._question is None:
             self._question = (run, time.monotonic(), self._worker.submit(self._query_role, is_primary=is_primary))
         asked_run, asked, answer = self._question
@@ -231,7 +235,12 @@ class Server:
         return Observation(PRIMARY, run, position, forks, is_read_only=USED_RESERVE.exists())
 
     def _look_without_sql(self, run: str, status: str, earlier: Observation) -> Observation:
-        """Observe a server that is no known primary by its control file, and by the titles of its processes."""
+        """Return an observation of a server that is no known primary, from its control file and its processes.
+
+        The role is ``warm standby`` if the server recovers with whole data, and the position is then only rough.
+        Otherwise the role is ``starting`` if ``status`` says so, and else ``stopped``. ``earlier`` is the last
+        observation of this run.
+        """
         segment = find_startup_segment()
         # One segment can take long. The processor time shows progress within it, but also grows while waiting for WAL.
         replay = (segment, _count_startup_ticks() if segment and wal_files.has_segment_after(segment) else 0)
@@ -272,7 +281,7 @@ class Server:
         return position
 
     def _get_read_lsn(self, run: str) -> int:
-        """Return up to where the WAL of this run has been read, or 0."""
+        """Return the LSN up to which ``read_end_of_wal`` has read the WAL in this run of the server, or else 0."""
         last_run, lsn = self._read
         return lsn if last_run == run else 0
 
@@ -286,7 +295,11 @@ class Server:
         return self.read_end_of_wal() if _end_receivers() else None
 
     def measure_progress(self) -> Progress:
-        """Return the progress of a primary. This never waits, so it also works while the disk hangs."""
+        """Return for how long a primary has waited for its disk and its replicas, and if commits are confirmed.
+
+        This uses the earlier observations and never waits, so it also works while the disk hangs. The result has no
+        meaning for a standby.
+        """
         return self._meter.measure(time.monotonic(), self._probe_began)
 
     def was_confirmed_lately(self) -> bool:
@@ -294,7 +307,11 @@ class Server:
         return self._meter.was_confirmed_lately(time.monotonic())
 
     def probe_volume(self) -> None:
-        """Sync a byte to the volume of a primary, so that a disk that hangs is also noticed while nobody commits."""
+        """Sync a byte to the volume of a primary, so that a disk that hangs is also noticed while nobody commits.
+
+        This waits for as long as the disk hangs, and ``measure_progress`` counts that time as stalled. Errors are
+        ignored. Nothing happens unless the server was last seen as a primary.
+        """
         if self.seen.role != PRIMARY:
             return
         self._probe_began = time.monotonic()
@@ -335,15 +352,21 @@ class Server:
             self._query("SELECT pg_drop_replication_slot(%s)", slot)
 
     def end_readers(self) -> None:
-        """End the transactions on a standby if they hold up its replay."""
+        """End all other sessions that are in a transaction on a standby, if its replay waits for any session.
+
+        Nothing happens unless the server was last seen as a standby that answers queries.
+        """
         if self.seen.role == STANDBY and self._query(_END_READERS):
             _logger.info("ending the transactions that hold up the replay")
 
     def stop_as_standby(self) -> None:
         """Begin a fast shutdown of the server that was last observed, so that Patroni starts it again as a standby.
 
-        Without the file ``standby.signal``, or after an immediate shutdown, the server would start as a primary.
-        Nothing is stopped if the server has restarted since the observation.
+        This does not wait for the shutdown. On a primary, it first ends the sessions that wait for a lock. Nothing is
+        stopped if the server has restarted since the observation.
+
+        The file ``standby.signal`` is created. Without that file, or after an immediate shutdown, the server would
+        start as a primary.
         """
         if self.seen.role == PRIMARY:
             with suppress(ServerError):
@@ -386,7 +409,8 @@ def _end_receivers() -> bool:
 def connect_at_once() -> None:
     """Make a standby that has just got its password connect now, because no commit is confirmed until it has.
 
-    A receiver that has started without the password would only fail after several round trips.
+    This ends the present WAL receiver, and waits up to a second for that, but not for the new connection. A receiver
+    that has started without the password would only fail after several round trips.
     """
     _end_receivers()
     for pid in find_processes("startup"):
@@ -397,7 +421,8 @@ def connect_at_once() -> None:
 def promote(run: str, number: int) -> None:
     """Ask this run of the server to replay all its WAL, and to become the primary of the timeline ``number``.
 
-    This does not wait for the promotion. No other run of the server is ever promoted.
+    This does not wait for the promotion. Nothing happens if the server has restarted or stopped since ``run`` was read,
+    or does not recover any more.
     """
     with lock_starts():
         if read_run()[0] == run and find_processes("startup"):

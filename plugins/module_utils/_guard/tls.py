@@ -96,7 +96,10 @@ def read_shown(port: int) -> str:
 
 
 def are_current(ports: Iterable[int]) -> bool:
-    """Check that each server that listens on one of these ports shows the mounted certificate. Raises OSError."""
+    """Check that each server that listens on one of these ports shows the mounted certificate. Raises OSError.
+
+    The result is also True if no server listens.
+    """
     return {*map(read_shown, ports)} <= {"", read_certificates(CERTIFICATE)[0]}
 
 

@@ -59,7 +59,8 @@ def is_old_pgbouncer(version: str) -> bool:
 def list_lacking(programs: Path) -> list[str]:
     """Return the programs, Python packages and user that a member needs and this image lacks, for a message.
 
-    A PgBouncer that is too old is listed too. ``programs`` is the folder with the programs of PostgreSQL.
+    The list is empty if the image has all. A PgBouncer that is too old is listed too, but only if no program or package
+    is missing. ``programs`` is the folder with the programs of PostgreSQL.
     """
     names = ["bash", "curl", "tar", "timeout", "psql", "/usr/sbin/pgbouncer"]
     names += [str(programs / name) for name in _PROGRAMS]
@@ -149,7 +150,10 @@ class _Server:
 
     @contextmanager
     def running(self) -> Iterator[None]:
-        """Run the server while the block runs. Raises StartError."""
+        """Start the server, wait until it accepts connections, and stop it in immediate mode after the block.
+
+        Raises StartError if the server does not start.
+        """
         control = [str(self._programs / "pg_ctl"), f"--pgdata={self._data}"]
         log = self._folder / "log"
         options = f"-c listen_addresses={_ADDRESS} -c port={self._port} -c unix_socket_directories={self._folder}"
@@ -176,7 +180,10 @@ class _Server:
 
 
 def _list_missing(server: _Server, request: Request) -> list[str]:
-    """Return the extensions and locales that the image lacks."""
+    """Return the requested extensions and locales that the image lacks, as phrases such as ``the locale NAME``.
+
+    The server is started for that and stopped again, unless none are requested. Raises StartError.
+    """
     if not (request.extensions or request.locales):
         return []
     with server.running():
@@ -187,9 +194,11 @@ def _list_missing(server: _Server, request: Request) -> list[str]:
 
 
 def _try_server(server: _Server, request: Request) -> dict[str, Any]:
-    """Create and start the server as requested, and return ``lacks``, ``errors`` or ``values``.
+    """Create and start the server as requested, and return a dictionary with one key for the outcome.
 
-    Raises StartError.
+    ``lacks`` lists the missing extensions and locales. ``errors`` lists the messages of PostgreSQL, which include
+    warnings about parameters. After a success, ``values`` maps each requested parameter that pg_settings has to its
+    value there. The server is stopped again. Raises StartError.
     """
     if errors := server.create(request.access):
         return {"errors": errors}

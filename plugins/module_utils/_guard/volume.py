@@ -67,7 +67,8 @@ def _is_stopped() -> bool:
 def main(command: str, *arguments: str) -> int:
     """Run one of the commands for the volume, and return the exit code.
 
-    All commands but ``renew-reserve`` do nothing and return 1 unless a playbook has stopped the member.
+    ``command`` is ``delete-data``, ``find-own-transactions``, ``use-reserve`` or ``renew-reserve``. All commands but
+    ``renew-reserve`` do nothing and return 1 unless a playbook has stopped the member.
     """
     if command != "renew-reserve" and not _is_stopped():
         sys.stdout.write("this member is not stopped\n")

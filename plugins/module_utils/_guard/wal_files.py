@@ -110,12 +110,15 @@ def find_highest_timeline() -> int:
 
 
 def read_forks(timeline: int) -> tuple[Position, ...]:
-    """Read the history file of this timeline, and return the position at which each earlier timeline ends."""
+    """Read the history file of this timeline, and return the position at which each earlier timeline ends.
+
+    The result is empty for the timeline 1, and for a timeline that was skipped. Raises OSError if the file is missing.
+    """
     return parse_forks(_get_history(timeline).read_text()) if timeline > 1 else ()
 
 
 def get_segment(timeline: int, number: int) -> Path:
-    """Return the path of the segment file with this number."""
+    """Return the path in ``pg_wal`` of the segment file with this timeline and number, whether or not it exists."""
     high, low = divmod(number, 256)
     return _WAL / f"{timeline:08X}{high:08X}{low:08X}"
 
@@ -129,7 +132,8 @@ def find_oldest_lsn(segments: Iterable[str], end: Position, forks: Sequence[Posi
     """Return the LSN from which on these segment files have all WAL up to ``end``, without a hole.
 
     ``forks`` is the history of the timeline of ``end``. A replica cannot stream from an earlier position, even if a
-    file for that position has stayed behind.
+    file for that position has stayed behind. ``segments`` are file names. The segment that contains ``end`` is taken to
+    exist.
     """
     numbers = {get_number(name) for name in segments if is_replayed(name, end.timeline, forks)}
     oldest = end.lsn // SEGMENT_BYTES
@@ -192,10 +196,11 @@ def has_record_after(position: Position, *options: str) -> bool:
 
 
 def list_commits(start: Position) -> tuple[list[Commit], int]:
-    """Return the commits from this position on in their order, and the LSN of the last whole WAL record.
+    """Return the commits and rollbacks from this position on in their order, and the LSN of the last whole record.
 
-    That LSN is where the last WAL record of any kind begins. The name of a prepared transaction can look like another
-    line of the dump, so check a commit with ``is_real``.
+    Only the files of the position's timeline are read. The LSN is where the last WAL record of any kind begins, or that
+    of ``start`` if there is none. The name of a prepared transaction can look like another line of the dump, so check a
+    commit with ``is_real``. Raises WalError.
     """
     dump = _dump(start, "--rmgr=Transaction")
     if dump is None:
@@ -216,7 +221,8 @@ def is_real(timeline: int, commit: Commit) -> bool:
 def find_own_transactions(timeline: int, forks: Sequence[Position]) -> Position | None:
     """Return a position after which this member has transactions that a primary lacks, or None if it has none.
 
-    ``timeline`` and ``forks`` are the history of that primary.
+    ``timeline`` and ``forks`` are the history of that primary. Only the highest timeline of which this member has a WAL
+    record is examined, and the result is None if that is the timeline of the primary.
     """
     segments = [name for name in list_segments() if _is_written(_WAL / name)]
     for own in sorted({int(name[:8], 16) for name in segments}, reverse=True):
@@ -305,7 +311,11 @@ def _complete_first_segment(timeline: int) -> None:
 
 
 def _find_reached_timeline(control: Control) -> Position:
-    """Return the highest timeline of which this member has a WAL record, with an LSN at or before such a record."""
+    """Return the highest timeline of which this member has a WAL record, as the position at which it begins.
+
+    If no such timeline is above that of the control file, the result is the timeline of the control file with the LSN
+    0.
+    """
     for timeline in sorted(_list_histories(), reverse=True):
         if timeline <= control.timeline:
             break
@@ -316,7 +326,11 @@ def _find_reached_timeline(control: Control) -> Position:
 
 
 def _dump(start: Position, *options: str) -> subprocess.CompletedProcess[str] | None:
-    """Run pg_waldump from this position on, and return its result, or None if there is no whole WAL record."""
+    """Run pg_waldump from this position on, and return its result, or None if there is no whole WAL record.
+
+    Only the files of the position's timeline are read, up to the first that is missing or unwritten. The exit code is
+    not checked, because pg_waldump also reports the end of the WAL as an error.
+    """
     first = start.lsn // SEGMENT_BYTES
     end = first
     while _is_written(get_segment(start.timeline, end)):
@@ -354,9 +368,9 @@ def _list_histories() -> list[int]:
 
 
 def _list_files(pattern: str) -> list[Path]:
-    """Return the files in ``pg_wal`` whose names match this pattern.
+    """Return the files in ``pg_wal`` whose names match this shell pattern, or none if that folder is missing.
 
-    From Python 3.12 on, ``Path.glob`` would hide errors, and so hide WAL.
+    Other errors are raised. From Python 3.12 on, ``Path.glob`` would hide errors, and so hide WAL.
     """
     try:
         return [path for path in _WAL.iterdir() if fnmatchcase(path.name, pattern)]

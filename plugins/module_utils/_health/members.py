@@ -45,7 +45,7 @@ class MembersState:
         """Return whether KubeBlocks has finished changing the database, according to the phase of its Cluster.
 
         With unavailable members, or with Pods that it did not create, KubeBlocks may never report Running. Then
-        Updating counts as finished too.
+        Updating counts as finished too. The result is False if the phase is unknown.
         """
         return self.phase == "Running" or bool((self.unavailable or self.others) and self.phase == "Updating")
 
@@ -87,7 +87,8 @@ def read_members_state(spec: MembersSpec) -> MembersState:
 def _get_current_phase(cluster: Mapping[str, Any] | None) -> str:
     """Return the phase of a Cluster, but Updating if the operator has not yet seen its latest change.
 
-    The operator goes on saying Running until it has seen a change.
+    The operator goes on saying Running until it has seen a change. The result is ``absent`` for None, and ``without
+    phase`` for a Cluster that has no phase yet.
     """
     phase = get_cluster_phase(cluster)
     is_old = (
@@ -99,7 +100,11 @@ def _get_current_phase(cluster: Mapping[str, Any] | None) -> str:
 
 
 def _read_control_plane(contexts: Contexts, spec: DatabaseSpec) -> tuple[Any, list[str], list[str]]:
-    """Return the Cluster or None, the marked contexts, and a list with the control plane's error, if any."""
+    """Return the Cluster or None, the marked contexts, and a list with the control plane's error, if any.
+
+    If the control plane does not respond, or the options name none, the Cluster is None and no context counts as
+    marked.
+    """
     if not contexts.control:
         return None, [], []
     try:
@@ -115,7 +120,9 @@ def check_members(module: Module, spec: MembersSpec, known: MembersState | None 
 
     A line is displayed whenever the problems change. ``spec`` and the result are those of the module
     ``database_members_info``. A timeout raises no error: the result then has ``problems``, and ``healthy`` is false. If
-    only the Cluster's phase is missing, that is a problem for Updating, and otherwise a warning.
+    only the Cluster's phase is missing, that is a problem for Updating, and otherwise a warning. Alarms of the engine
+    count as problems, but are not waited for. The engine's warnings, and Pods that only have the labels of a member,
+    are shown as warnings. Check mode does not wait.
 
     ``known`` is a state that the caller has just read, which then serves as the first one.
     """

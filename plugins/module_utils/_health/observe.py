@@ -44,7 +44,10 @@ class HealthReport:
 
     @property
     def marked(self) -> list[str]:
-        """Return the contexts that were disabled in the operator at the last sample."""
+        """Return the contexts that were disabled in the operator at the last sample.
+
+        The list is empty if the control plane did not respond in that sample.
+        """
         return self.samples[-1]["marked"]
 
     @property
@@ -136,6 +139,7 @@ def _take_samples(
 ) -> tuple[list[HealthSample], dict[str, rules.Verdict]]:
     """Take samples at regular intervals until there are enough, and return them with the last verdicts.
 
+    The verdicts are keyed by data plane. This takes one or two times ``window`` seconds, as ``is_complete`` decides.
     Each change of a verdict is displayed.
     """
     spec = module.spec
@@ -176,8 +180,9 @@ def is_complete(
 ) -> bool:
     """Return whether a health check has taken enough samples, over enough seconds, to end.
 
-    If a verdict changed on the way, for example right after a failure, sampling continues until that verdict has been
-    stable for a whole window, but not for more than two windows.
+    ``samples`` and ``seconds`` say how much has been observed so far, and ``min_samples`` and ``window`` how much is
+    needed. If a verdict changed on the way, for example right after a failure, sampling continues until that verdict
+    has been stable for a whole window, but not for more than two windows.
     """
     windows = 1 if all(is_stable(verdict, window, min_samples) for verdict in verdicts) else 2
     return seconds >= windows * window and samples >= windows * min_samples

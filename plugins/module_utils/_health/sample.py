@@ -92,7 +92,8 @@ class HealthSampler:
     def read_databases(self) -> Databases:
         """Return the databases of the control plane, or those that the user has named if it does not respond.
 
-        A named database is then listed once for each engine, because its engine is unknown.
+        A named database is then listed once for each engine, because its engine is unknown, and ``clusters`` of the
+        result is None.
         """
         try:
             return list_databases(self.clients[self.contexts.control])
@@ -172,8 +173,9 @@ class HealthSampler:
     def _list_member_pods(self, context: str, databases: Databases) -> list[tuple[Database, str]]:
         """Return the database and the Pod name of each running member in a context, in the order for querying them.
 
-        One member of each database comes first. Otherwise the order is random, so that the members that are queried too
-        late differ from sample to sample.
+        A member that was evicted may still work, and is included. Databases without an engine in this collection are
+        skipped. One member of each database comes first. Otherwise the order is random, so that the members that are
+        queried too late differ from sample to sample.
         """
         local = [each for each in databases.supported if each.members_in(context) or not each.placement]
         running = [
@@ -266,7 +268,7 @@ def _group_by_database(
 ) -> dict[str, dict[str, MemberView]]:
     """Regroup the members' observations from lists by context into a dictionary by database and member.
 
-    A database of which no member responded gets an empty entry.
+    Members that did not respond are missing. A database of which no member responded gets an empty entry.
     """
     members: dict[str, dict[str, MemberView]] = {database.key: {} for database in databases.supported}
     for of_context in results.values():

@@ -80,7 +80,9 @@ def render_charts(
     """Render charts for a namespace with ``helm template``, without contacting a cluster.
 
     Each chart has ``ref``, and optionally ``version``, ``repo``, ``release`` and ``values``. Failures are not raised,
-    but listed in the ``problems`` of the result. A version of helm outside ``supported`` is such a problem too.
+    but listed in the ``problems`` of the result. A version of helm outside ``supported`` is such a problem too. A chart
+    that fails has no entry in ``manifests``. If helm cannot be run, that is the only problem, and there are no
+    manifests.
     """
     if shutil.which(helm) is None:
         return RenderedCharts([{"kind": "helm", "what": helm, "message": f"{helm}: command not found"}])
@@ -209,8 +211,8 @@ def list_releases(client: Client, namespace: str, status: str = "") -> list[dict
 def read_release(client: Client, namespace: str, secret: str) -> dict[str, Any]:
     """Read Helm's record of one revision from its Secret, or return an empty dictionary if the Secret is gone.
 
-    The record includes ``chart``, ``config`` (the user's values), ``manifest`` and ``info``. Raises ApiError, and
-    ValueError or OSError if the record is damaged or too large.
+    The record includes ``chart``, ``config`` (the user's values), ``manifest`` and ``info``. Raises ApiError. If the
+    record is damaged or too large, this raises ValueError, KeyError, or an error of gzip such as OSError or EOFError.
     """
     body = client.get(release_secret_path(namespace, secret))
     if body is None:
@@ -236,7 +238,8 @@ def list_outdated(client: Client, namespace: str, charts: Sequence[Mapping[str, 
     """Return the names of the Helm releases that are not deployed, or may differ from their chart and values.
 
     Each entry of ``charts`` has the name of its ``release``, the chart's ``ref`` and ``version``, and the ``values``.
-    Raises ApiError.
+    Raises ApiError. Only the releases in ``charts`` are considered, in that order. A release whose record is invalid
+    counts as outdated.
     """
     deployed = {
         each["name"]: each["secret"] for each in list_releases(client, namespace) if each["status"] == "deployed"
@@ -254,10 +257,12 @@ def list_outdated(client: Client, namespace: str, charts: Sequence[Mapping[str, 
 
 
 def _is_same_chart(recorded: Mapping[str, Any], ref: str, version: str | None) -> bool:
-    """Return whether the chart in Helm's record of a release is certainly the chart that ``ref`` names.
+    """Return whether the chart in Helm's record of a release is the chart that ``ref`` names.
 
-    A published version never changes. The files in a directory can change, so they are compared. Helm does not record
-    the files of subcharts, so a directory with subcharts never counts as the same chart.
+    A published version never changes, so only its name and ``version`` are compared. A URL never counts as the same
+    chart, except with ``oci://``. The files in a directory can change, so they are compared, but a new file outside of
+    ``templates`` is not noticed. Helm does not record the files of subcharts, so a directory with subcharts never
+    counts as the same chart. Raises OSError for a local archive, or if a file is missing.
     """
     folder = Path(ref).expanduser()
     metadata = recorded["metadata"]
@@ -318,9 +323,10 @@ def _find_containers(value: Any) -> Iterator[Body]:
 
 
 def _select_releases(releases: Sequence[Body], versions: Collection[str]) -> list[Body]:
-    """Return the entries of ComponentVersions that offer these versions of a database.
+    """Return those of the ``releases`` of ComponentVersions whose ``serviceVersion`` is one of ``versions``.
 
-    An empty version selects the newest one, as it does in KubeBlocks.
+    These are not Helm releases. An empty version selects the newest one, as it does in KubeBlocks. A version that is
+    not offered is ignored.
     """
     offered = [each["serviceVersion"] for each in releases]
     newest = max(offered, key=lambda version: [*map(int, re.findall(r"\d+", version))], default="")

@@ -31,9 +31,10 @@ except ImportError as problem:  # require_cryptography reports this, and how to 
 
 
 def get_seconds_left(pem: bytes, choose: Callable[[Sequence[float]], float] = min) -> float | None:
-    """Return the seconds until the first of these PEM certificates expires, or None if they cannot be read.
+    """Return the seconds until the earliest expiry among these PEM certificates, or None if they cannot be read.
 
-    ``choose`` gets the seconds of all certificates, and may select another one than the first to expire.
+    The result is negative if that certificate has expired. ``choose`` gets the seconds of all certificates, and may
+    select another one than the earliest.
     """
     try:
         ends = [certificate.not_valid_after_utc for certificate in x509.load_pem_x509_certificates(pem)]
@@ -106,7 +107,10 @@ def check_ca(certificate: bytes, key: bytes | None) -> dict[str, Any]:
 
 
 def _find_ca_problem(certificate: Any, key: bytes | None) -> str:
-    """Return why a parsed certificate and its optional key cannot serve as a CA, or "" if they can."""
+    """Return why a parsed certificate and its optional key cannot serve as a CA, or "" if they can.
+
+    A CA needs the extensions BasicConstraints and SubjectKeyIdentifier. The expiry is not checked.
+    """
     try:
         if not certificate.extensions.get_extension_for_class(x509.BasicConstraints).value.ca:
             return "its certificate is not a CA certificate"
@@ -195,16 +199,17 @@ def is_signed_by(certificate: bytes, ca_certificate: bytes, *, or_same_key: bool
 def is_root(certificate: bytes) -> bool:
     """Return whether a PEM certificate names itself as its issuer.
 
-    As in OpenSSL, the signature is ignored, because it may use SHA-1.
+    As in OpenSSL, the signature is ignored, because it may use SHA-1. Raises ValueError if the certificate is invalid.
     """
     loaded = x509.load_pem_x509_certificate(certificate)
     return loaded.issuer == loaded.subject
 
 
 def select_chain(text: str) -> str:
-    """Return the first certificate in this text, followed by those that lead from it to its root.
+    """Return as one PEM text the first certificate in ``text``, followed by those that lead from it to its root.
 
-    Companies hand out files with several roots, in any order.
+    All other certificates are left out, because companies hand out files with several roots, in any order. The chain
+    ends early if an issuer is missing, and is "" if ``text`` has no certificate.
     """
     rest = split_certificates(text)
     chain = rest[:1]
@@ -269,10 +274,10 @@ def find_first_expiry(text: str) -> float:
 
 
 def find_overdue_time(text: str, prefix: str = "") -> float:
-    """Return when the first certificate in this text has a quarter of its life left, in seconds since the epoch.
+    """Return the earliest time at which a certificate in a PEM text has only a quarter of its life left.
 
-    Only certificates whose common name begins with ``prefix`` count. The result is 0 if there are none that can be
-    read.
+    The time is in seconds since the epoch. Only certificates whose common name begins with ``prefix`` count. The result
+    is 0 if there are none that can be read.
     """
     with suppress(NameError, ValueError):
         found = x509.load_pem_x509_certificates(join_certificates(text).encode())

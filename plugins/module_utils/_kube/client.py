@@ -104,7 +104,11 @@ class Client:
 
     @property
     def has_credential(self) -> bool:
-        """Return False if the kubeconfig has a credential plugin that has not returned a credential yet."""
+        """Return whether a request can be sent without first running a credential plugin for its first credential.
+
+        The result is True for every context without a plugin, even an anonymous one. Validity and expiry are not
+        checked.
+        """
         return not self.uses_plugin or any([*self.configuration.api_key.values(), self.configuration.cert_file])
 
     def with_token(self, token: str) -> Client:
@@ -290,7 +294,11 @@ class Client:
         return stream
 
     def _check_write(self) -> None:
-        """Raise ModuleError if this process may not write, or if the context leads to an unexpected cluster."""
+        """Raise ModuleError if this process may not write, or if the context leads to an unexpected cluster.
+
+        The identity of the cluster is only read if ``config.uid`` is set, and only until it has matched once. Raises
+        ApiError if the identity cannot be read.
+        """
         if expected := self._unchecked_uid:
             uid = self.get(IDENTITY_PATH, missing_ok=False).get("metadata", {}).get("uid")
             if uid != expected:
@@ -313,7 +321,10 @@ class Client:
         return run_limited(lambda: open_websocket(self.access, url, headers), timeout)
 
     def _measure_clock_offset(self, date: str | None, began: float) -> None:
-        """Set ``clock_offset`` from the header Date of the response to a request that was sent at ``began``."""
+        """Set ``clock_offset`` from the header Date of the response to a request that was sent at ``began``.
+
+        ``began`` is in seconds since the epoch. A missing or invalid ``date`` leaves ``clock_offset`` as it is.
+        """
         with suppress(TypeError, ValueError):
             server = parsedate_to_datetime(date or "").timestamp()
             self.clock_offset = server + 0.5 - (began + time.time()) / 2
@@ -341,7 +352,11 @@ class Client:
         return headers
 
     def _request_object(self, verb: str, path: str, *, missing_ok: bool = False, **request: Any) -> Any:
-        """Send a request, and return the JSON object in the response, or None for a permitted HTTP 404."""
+        """Send a request, and return the JSON object in the response, or None for a permitted HTTP 404.
+
+        ``missing_ok`` permits HTTP 404, and ``request`` has further arguments of ``_request``. Raises ApiError if the
+        request fails, or if the response is a redirect or not a JSON object.
+        """
         response = self._request(verb, path, missing_ok=missing_ok, **request)
         if response.status == 404:
             return None
@@ -370,8 +385,9 @@ class Client:
     ) -> Response:
         """Send a request and return the response, or raise ApiError if there is none or it is an error.
 
-        ``verb`` is that of Kubernetes, such as ``create`` or ``list``. After HTTP 404, the request is repeated with a
-        translated path if the cluster turns out to have KubeBlocks 0.9.
+        ``verb`` is that of Kubernetes, such as ``create`` or ``list``. With ``missing_ok``, HTTP 404 is returned and
+        not raised. Before a write, ``_check_write`` may raise ModuleError. After HTTP 404, the request is repeated with
+        a translated path if the cluster turns out to have KubeBlocks 0.9.
         """
         method = {"create": "POST", "update": "PUT", "list": "GET"}.get(verb, verb.upper())
         if method != "GET":
@@ -404,7 +420,11 @@ class Client:
         return response
 
     def _send_with_retries(self, method: str, url: str, headers: dict[str, str], body: bytes | None) -> Response:
-        """Send a request, repeat it after temporary errors within the timeout, and return the last response."""
+        """Send a request, repeat it after temporary errors within the timeout, and return the last response.
+
+        An HTTP error is returned and not raised. ``get_retry_pause`` decides which ones are temporary. A failed
+        connection is not repeated, and its exception is passed on. The last response also updates ``clock_offset``.
+        """
         deadline = time.monotonic() + self.config.timeout
         is_first_read = method == "GET"
         timeout = urllib3.Timeout(connect=min(5.0, self.config.timeout), read=self.config.timeout)

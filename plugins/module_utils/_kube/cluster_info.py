@@ -43,12 +43,19 @@ def get_primary_address(node: Mapping[str, Any]) -> str:
 
 
 def is_ready(body: Mapping[str, Any]) -> bool:
-    """Return whether the condition Ready of a Node or Pod is true."""
+    """Return whether the condition Ready of a Node or Pod is true.
+
+    The result is False if the object has no such condition.
+    """
     return _get_ready_status(body) == "True"
 
 
 def is_lost(node: Mapping[str, Any]) -> bool:
-    """Return whether the kubelet of a Node no longer reports to the API server."""
+    """Return whether the kubelet of a Node no longer reports to the API server.
+
+    That is the case if the condition Ready is ``Unknown``. The result is False if the condition is ``False`` or
+    missing.
+    """
     return _get_ready_status(node) == "Unknown"
 
 
@@ -59,7 +66,7 @@ def _get_ready_status(body: Mapping[str, Any]) -> str:
 
 
 def read_service_networks(client: Client) -> dict[str, Any]:
-    """Read the networks from which Services get their addresses, and return them as ``service_networks``.
+    """Read the networks from which Services get their addresses, and return ``{"service_networks": [CIDR, ...]}``.
 
     The list of CIDRs is empty before Kubernetes 1.33, which has no API for them. Raises ApiError.
     """
@@ -77,10 +84,12 @@ _REFUSED = (401, 403)  # responses to a request that is not permitted
 
 
 def note_response(client: Client, name: str, responding: set[str]) -> None:
-    """Add ``name`` to the set ``responding`` as soon as the API server of this client is known to respond.
+    """Query the API server of this client, and add ``name`` to the set ``responding`` if the server responds.
 
-    A server that refuses a request responds too. Raises ApiError if the server does not respond, or if there is no
-    valid credential. In the second case the name may have been added all the same.
+    A server that refuses a request (HTTP 401 or 403) responds too. A server that tells its version but cannot read from
+    its own etcd does not, and ``name`` is then removed from the set. Raises ApiError if the server does not respond, if
+    there is no valid credential, or if the version is forbidden. In the last two cases ``name`` may have been added all
+    the same.
     """
     try:
         if not client.has_credential:  # ask anonymously first, because the credential plugin may fail or take long

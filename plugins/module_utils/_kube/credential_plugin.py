@@ -60,7 +60,7 @@ _PROCESSES: list[subprocess.Popen[str]] = []
 
 @contextmanager
 def limited_plugins() -> Iterator[None]:
-    """Kill the credential plugins that are still running when this context manager ends."""
+    """Return a context manager that, when its block ends, kills all credential plugins that are still running."""
     try:
         yield
     finally:

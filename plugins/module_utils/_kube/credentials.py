@@ -100,8 +100,8 @@ def get_token_lifetime(token: str) -> dict[str, float] | None:
 def read_expiry(client: Client) -> dict[str, Any]:
     """Return the seconds until the CA and the credential of a client expire.
 
-    The keys are ``authority_left`` and ``credential_left``. A value is None if it is unknown, or if a plugin renews the
-    credential.
+    The keys are ``authority_left`` and ``credential_left``. A value is negative after the expiry, and None if it is
+    unknown or if a plugin renews the credential. Of several CAs, the next one to expire counts. No request is sent.
     """
     authority_left = get_seconds_left(client.certificate_authority, _choose_authority)
     if client.uses_plugin:

@@ -71,7 +71,11 @@ def prepare_task_environment(access: Access, context: str, folder: str) -> dict[
 
 
 def _make_settings(access: Access) -> dict[str, str]:
-    """Return the variables that make kubernetes.core impersonate and choose an HTTP proxy as kubectl does."""
+    """Return the environment variables that make kubernetes.core impersonate and choose a proxy as kubectl does.
+
+    The result maps names such as ``K8S_AUTH_PROXY`` to values, leaves out empty values, and may contain the password of
+    the HTTP proxy.
+    """
     proxy = access.choose_proxy()
     settings = {"K8S_AUTH_IMPERSONATE_USER": access.user}
     if proxy:

@@ -125,7 +125,10 @@ def suggest_certificate_fix(reason: str) -> str:
 
 
 def get_reason(problem: Exception) -> str:
-    """Return the reason of an error without context and target, for a message that already names them."""
+    """Return the reason of an error without context and target, for a message that already names them.
+
+    Only an ApiError has a separate reason. For any other exception, the result is its whole message.
+    """
     return problem.reason if isinstance(problem, ApiError) else str(problem)
 
 

@@ -81,7 +81,11 @@ class ExecStream:
         frames.recv = partial(self._receive, frames.recv)
 
     def _receive(self, receive: Callable[[int], bytes], size: int) -> bytes:
-        """Receive bytes from the socket, and raise ApiError if the message is too large or the time is over."""
+        """Receive bytes from the socket, and raise ApiError if the message is too large or the time is over.
+
+        ``receive`` is the socket's function, which is asked for at most ``size`` bytes. The limits are MAX_BYTES for
+        one message, and the deadline that ``read_all`` has set, if any.
+        """
         data = receive(size)
         self._received += len(data)
         if self._received > MAX_BYTES:

@@ -168,6 +168,9 @@ def check_clouds(
     Many clouds create a public load balancer without that annotation. ``providers`` are the prefixes of the nodes'
     ``providerID``. ``settings`` are the named clouds, the scope and the user's annotations. ``prefix`` begins the name
     of the variable with those annotations, such as ``etcd_peer``.
+
+    Only clouds that are not among the named ones get a finding. There is none at all if the scope is ``internet``, or
+    if one of the user's annotations seems to ask for an internal load balancer.
     """
     clouds, scope, annotations = settings
     if scope == INTERNET or any(map(_selects_internal, annotations.items())):
@@ -209,9 +212,9 @@ def find_clouds(providers: Iterable[str]) -> dict[str, str]:
 
 
 def check_client_port(scope: str) -> list[Finding]:
-    """Return a note that etcd's client port stays closed if the members' load balancers are on the internet.
+    """Return a note that etcd's client port stays closed if ``scope`` is ``internet``, and else an empty list.
 
-    The port is only opened there if the user accepts this finding.
+    ``scope`` is that of the members' load balancers. The port is only opened there if the user accepts this finding.
     """
     if scope != INTERNET:
         return []
@@ -228,7 +231,7 @@ def check_client_port(scope: str) -> list[Finding]:
 
 
 def check_database_ports(key: str) -> list[Finding]:
-    """Return the finding that the load balancers of a PostgreSQL are on the internet.
+    """Return a list with the one finding that the load balancers of a PostgreSQL are on the internet.
 
     The finding is always returned, so the caller decides whether it applies. ``key`` is the database as
     ``namespace/name``.
@@ -247,7 +250,7 @@ def check_database_ports(key: str) -> list[Finding]:
 def is_on_internet(scope: str, addresses: Iterable[str]) -> bool:
     """Return whether a Service is on the internet, because its scope says so or one of its addresses is public.
 
-    Addresses that are DNS names are resolved.
+    Addresses that are DNS names are resolved. A name that does not resolve counts as not public.
     """
     return scope == INTERNET or any(_is_public_address(address) for address in addresses)
 

@@ -159,7 +159,8 @@ def find_replaced_entries(config: ClientConfig) -> dict[str, str]:
 def _resolve(entry: Any) -> dict[str, Any]:
     """Return a copy of an entry of a kubeconfig with absolute paths, and with no white space around its token.
 
-    Relative paths start at the directory of the kubeconfig.
+    Relative paths start at the directory of the kubeconfig. A ``tokenFile`` is read, and is replaced by a ``token``
+    with its content if the content has white space around it or if the entry also has a ``token``.
     """
     folder = Path(entry.path).absolute().parent
     copied: dict[str, Any] = copy.deepcopy(entry.value)
@@ -189,11 +190,12 @@ def _make_kubeconfig(name: str, entries: dict[str, Any]) -> dict[str, Any]:
 
 
 def write_portable_kubeconfig(config: ClientConfig, folder: str) -> str:
-    """Return the path of a kubeconfig with this context that kubernetes.core can use.
+    """Return the path of a kubeconfig with this context that kubernetes.core can use, and write one if needed.
 
     kubernetes.core reads only one file, and copies it to another directory. So if several files are joined, or if there
-    are relative paths, a private kubeconfig is written into ``folder``. Raises ModuleError if that is needed and
-    ``folder`` is empty.
+    are relative paths or a token that needs trimming, a private kubeconfig with the credential is written into
+    ``folder``, and is not deleted here. Otherwise the result is the absolute path of the user's own file. Raises
+    ModuleError if a file must be written and ``folder`` is empty.
     """
     paths = [path for path in config.kubeconfig.split(os.pathsep) if path]
     entries = _find_entries(config.kubeconfig, config.context)
@@ -214,6 +216,7 @@ def write_portable_kubeconfig(config: ClientConfig, folder: str) -> str:
 def _load(configuration: Any, content: dict[str, Any]) -> None:
     """Set the server and the credential in ``configuration`` from a kubeconfig that has one context.
 
+    Certificates and keys are written to temporary files, and tokens are remembered as secrets to hide in output.
     Nothing is written back to the user's kubeconfig. Raises ValueError if the token has an invalid character.
     """
     folder = _KEY_FOLDERS[-1] if _KEY_FOLDERS else None
@@ -362,7 +365,8 @@ def get_server_and_ca(kubeconfig: str, context: str) -> tuple[str, str]:
 def make_client_config(connection: Connection, timeout: float) -> ClientConfig:
     """Return the ClientConfig for a module's own context, for one of its contexts, or for the context of a Secret.
 
-    ``timeout`` is in seconds.
+    ``timeout`` is in seconds. Without a kubeconfig in ``connection``, that of ``get_default_kubeconfig`` is used.
+    ``pinned_uid`` is only passed on if ``connection`` has a ``kubeconfig_context``. No file is read.
     """
     kubeconfig = connection.kubeconfig or get_default_kubeconfig()
     if not connection.kubeconfig_context:

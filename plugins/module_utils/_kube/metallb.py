@@ -54,7 +54,11 @@ def _make_object(spec: MetallbSpec, version: str, kind: str, name: str, content:
 
 
 def _make_spec(options: Mapping[str, Any]) -> dict[str, Any]:
-    """Turn the options that are set, except ``name``, into a spec with MetalLB's field names."""
+    """Turn the options that are set, except ``name``, into a spec with MetalLB's field names.
+
+    None, False and an empty list count as not set. The name in ``password_secret`` becomes a reference
+    ``{"name": ...}``.
+    """
     given = {
         key: value
         for key, value in options.items()

@@ -29,7 +29,10 @@ def select_isolating(policies: Iterable[Policy], labels: Mapping[str, str], dire
 
 
 def is_selected(selector: Mapping[str, Any], labels: Mapping[str, str]) -> bool:
-    """Return whether a label selector of Kubernetes selects an object with these labels."""
+    """Return whether a label selector of Kubernetes selects an object with these labels.
+
+    Both ``matchLabels`` and ``matchExpressions`` must match. An empty selector selects every object.
+    """
     exact = selector.get("matchLabels") or {}
     return all(labels.get(key) == value for key, value in exact.items()) and all(
         _matches(expression, labels) for expression in selector.get("matchExpressions") or []
@@ -48,14 +51,18 @@ def _matches(expression: Mapping[str, Any], labels: Mapping[str, str]) -> bool:
 def has_port(rule: Mapping[str, Any], port: int, names: Mapping[str, int]) -> bool:
     """Return whether a rule of a NetworkPolicy allows this port for its peers, with any protocol.
 
-    ``names`` maps the names of the Pod's ports to their numbers, because a rule may give a port by name.
+    ``names`` maps the names of the Pod's ports to their numbers, because a rule may give a port by name. A rule without
+    ports allows all ports. The peers of the rule are not checked.
     """
     entries = rule.get("ports") or [{}]
     return any(_covers(entry, port, names) for entry in entries)
 
 
 def _covers(entry: Mapping[str, Any], port: int, names: Mapping[str, int]) -> bool:
-    """Return whether one entry in the ``ports`` of a rule includes this port, by number, name or range."""
+    """Return whether one entry in the ``ports`` of a rule includes this port, by number, name or range.
+
+    An entry without a port includes all ports. ``names`` maps the names of ports to their numbers.
+    """
     first = entry.get("port")
     if first is None:  # all ports of a protocol
         return True

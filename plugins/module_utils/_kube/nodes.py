@@ -35,7 +35,11 @@ def is_tolerated(taint: Mapping[str, Any], tolerations: Iterable[Mapping[str, An
 
 
 def count_usable_nodes(nodes: Iterable[Mapping[str, Any]], spec: Mapping[str, Any]) -> int:
-    """Count the Nodes that match the node selector in the spec of a Pod, and whose taints the Pod tolerates."""
+    """Count the Nodes that match the node selector in the spec of a Pod, and whose taints the Pod tolerates.
+
+    Taints count as in ``is_tolerated``, so a Node that is cordoned or not ready is counted too. Affinity and free
+    resources are ignored.
+    """
     selector = spec.get("nodeSelector") or {}
     tolerations = spec.get("tolerations") or []
     return sum(

@@ -17,8 +17,9 @@ def make_template(
 ) -> dict[str, Any]:
     """Return the ``metadata`` and the ``spec`` of a Pod, with the user's settings for all Pods merged in.
 
-    ``settings`` replace fields of ``spec``. The labels and annotations in ``metadata`` are ours, and no setting
-    replaces them, because Services and Deployments find the Pod by them.
+    ``settings`` replace whole fields of ``spec``, except that the setting ``metadata`` adds labels and annotations. The
+    labels and annotations in ``metadata`` are ours, and no setting replaces them, because Services and Deployments find
+    the Pod by them.
     """
     added = settings.get(METADATA, {})
     own = metadata or {}

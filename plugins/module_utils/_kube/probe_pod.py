@@ -178,7 +178,8 @@ def _probe_job(client: Client, probe: ProbePod, seconds: int) -> Iterator[str]:
 def _wait_for_answer(client: Client, probe: ProbePod, name: str, seconds: float, read_answer: AnswerReader) -> str:
     """Wait until ``read_answer`` gets an answer from the Pod of the Job ``name``, and return the answer.
 
-    Raises ProbeError at once if an image cannot be pulled, and after ``seconds`` with the last state of the Pod.
+    ``read_answer`` gets the Pod and the state of its container, and returns None while there is no answer. Raises
+    ProbeError at once if an image cannot be pulled, and after ``seconds`` with the last state of the Pod.
     """
     answers: list[str] = []
 
@@ -339,7 +340,8 @@ def _make_cluster_entry(endpoint: Mapping[str, str]) -> dict[str, Any]:
 def parse_reach_results(text: str, contexts: Sequence[str]) -> dict[str, str]:
     """Parse the output of REACH_SCRIPT, and return for each context its error, or "" if it was reached.
 
-    Each line of the output has a context, the exit code of kubectl and its error output.
+    Each line of the output has a context, the exit code of kubectl and its error output. An API server that refuses the
+    request counts as reached. A context without a line gets the error ``it was not checked``.
     """
     lines = {line.split(" ", 1)[0]: line.split(" ", 2)[1:] for line in text.splitlines() if line.count(" ") >= 1}
     return {context: _find_reach_problem(*lines.get(context, ["1", "it was not checked"])) for context in contexts}

@@ -63,7 +63,9 @@ def parse_quantity(value: object) -> float:
 def has_quantities(observed: object, desired: object) -> bool:
     """Return whether the observed requests or limits have each desired quantity, in whichever notation.
 
-    The API server changes the notation, for example from ``1024Mi`` to ``1Gi``.
+    The API server changes the notation, for example from ``1024Mi`` to ``1Gi``. The quantities must be equal, not
+    merely sufficient, and ``observed`` may have further keys. The result is False if an argument is not a dictionary,
+    or if a compared value is not a quantity.
     """
     if not (isinstance(observed, Mapping) and isinstance(desired, Mapping)):
         return False

@@ -78,7 +78,10 @@ ALL_PERMISSIONS = Permission("*", "*", "*", "*")
 
 
 def expand_rules(rules: Iterable[Rule]) -> list[Permission]:
-    """Return every single permission that these rules of a Role or ClusterRole grant, sorted."""
+    """Return every single permission that these rules of a Role or ClusterRole grant, sorted.
+
+    The result is a list of Permission without namespaces. Overlapping rules give duplicates, and ``*`` is not expanded.
+    """
     return sorted(
         Permission(verb, group, resource.partition("/")[0], resource.partition("/")[2], name)
         for rule in rules

@@ -44,7 +44,10 @@ class ReleaseSeries:
     lacks: Mapping[str, str] = field(default_factory=dict)  # a missing feature → what to do without it
 
     def get_api(self, api: str) -> str:
-        """Return the API version that this release series has in place of an API version of 1.0."""
+        """Return the API version that this release series has in place of an API version of 1.0.
+
+        An API version that does not differ in this release series is returned as it is.
+        """
         return self.apis.get(api, api)
 
     def translate(self, path: str) -> str:

@@ -89,7 +89,10 @@ def read_pages(read_page: Callable[[dict[str, str]], Any]) -> list[dict[str, Any
 
 
 def read_error_message(data: bytes, default: str | None) -> str:
-    """Return the message in the body of an API server's error response, or ``default`` if there is none."""
+    """Return the message in the body of an API server's error response, or ``default`` if there is none.
+
+    If ``default`` is None or empty too, the result is ``no reason given``.
+    """
     try:
         return str(json.loads(data)["message"])
     except (ValueError, KeyError, TypeError, RecursionError):
@@ -99,9 +102,10 @@ def read_error_message(data: bytes, default: str | None) -> str:
 def get_retry_pause(status: int, retry_after: str, *, is_first_read: bool) -> float | None:
     """Return how many seconds to wait before a failed request is repeated, or None if it must not be repeated.
 
-    An API server that is overloaded says in the header Retry-After when to try again. A server that is being replaced
-    does not, nor does its load balancer. Then only reads are repeated, and only once, because the error may be
-    permanent.
+    An API server that is overloaded says in the header Retry-After when to try again. After HTTP 429 or 5xx, a number
+    in ``retry_after`` is the result, but at least 1. A server that is being replaced sends no such header, nor does its
+    load balancer. Then only the first attempt of a read is repeated, after 1 second and only for HTTP 500, 502, 503 or
+    504, because the error may be permanent.
     """
     if status != 429 and status < 500:
         return None

@@ -29,6 +29,7 @@ def is_full_version(version: str) -> bool:
 def supports_ip_mode(version: str) -> bool:
     """Return whether a version of Kubernetes supports ``ipMode`` in Services, as 1.30 and newer do.
 
-    With that field, nodes can be kept from intercepting packets to the address of a load balancer.
+    With that field, nodes can be kept from intercepting packets to the address of a load balancer. The result is False
+    if the version cannot be parsed.
     """
     return parse_minor(version) >= (1, 30)

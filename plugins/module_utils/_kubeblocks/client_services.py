@@ -99,11 +99,16 @@ def _require_own_service(client: Client, body: dict[str, Any]) -> None:
 def _wait_for_addresses(
     module: Module[ServicesSpec], client: Client, database: Database, desired: Iterable[Mapping[str, Any]]
 ) -> list[str]:
-    """Wait until each desired load balancer has an address, and return lines about those that get none in time."""
+    """Wait until each desired load balancer has an address, and return lines about those that get none in time.
+
+    The option ``wait_timeout`` limits the wait, and a timeout raises nothing. The list is empty after a success, and
+    otherwise ends with a line of advice. Raises ApiError.
+    """
     names = {body["metadata"]["name"] for body in desired if body["spec"]["type"] == "LoadBalancer"}
     timeout = module.spec.wait_timeout
 
     def missing() -> list[str]:
+        """Read the desired load balancers, and return a line for each that has no address yet."""
         services = list_client_services(client, database) if names else {}
         return find_missing_addresses(client, [body for name, body in services.items() if name in names])
 
@@ -119,8 +124,9 @@ def _close_public_services(
 ) -> list[str]:
     """Delete new Services that got an address on the internet although internal load balancers were requested.
 
-    Clients may need the Services that existed before, so these are only reported. Returns the lines of an error
-    message, or an empty list.
+    ``created`` has the names of the new Services. Clients may need the Services that existed before, so these are only
+    reported. Returns the lines of an error message, or an empty list. Nothing is checked if the data plane has its own
+    ``pools`` of addresses, or if a person has accepted the risk PLAIN_HTTP. Raises ApiError.
     """
     spec = module.spec
     has_own_range = any(each.pools for each in spec.contexts if each.context == client.context)

@@ -104,7 +104,8 @@ def list_copies(client: Client) -> dict[str, dict[str, Any]]:
 def check_copies(client: Client, cluster: Mapping[str, Any]) -> list[Finding]:
     """Return warnings if the copy of a Cluster in one data plane is outdated, or a ConfigMap only looks like a copy.
 
-    Raises ApiError.
+    A missing copy causes no warning. ConfigMaps that only look like a copy are reported from all namespaces, whichever
+    Cluster they name. Raises ApiError.
     """
     expected = make_manifest(cluster)
     findings = []
@@ -137,7 +138,7 @@ def find_copied_cluster(contexts: Contexts, namespace: str, name: str) -> dict[s
 
     At least two data planes, and more than half of those that return a copy, must have the same copy. One copy is only
     enough if the inventory has a single data plane. Otherwise the result is None. The labels of Pods are no substitute,
-    because anybody could have set them.
+    because anybody could have set them. A data plane that fails or does not respond is skipped.
     """
     key = f"{namespace}/{name}"
     seconds = 3 * contexts.timeout
@@ -187,11 +188,11 @@ def list_remains(client: Client, cluster: Mapping[str, Any]) -> dict[str, str]:
 
 
 def save_copies(module: Module, name: DatabaseName) -> dict[str, Any]:
-    """Save a copy of the module's Cluster in each unmarked data plane of its placement that lacks a current one.
+    """Save a copy of the Cluster ``name`` in each unmarked data plane of its placement that lacks a current one.
 
-    The options ``namespace`` and ``name`` select the Cluster. Returns ``changed``, and as ``copies`` the contexts whose
-    copy was missing or outdated. In check mode, nothing is written. A data plane that fails only causes a warning.
-    Raises ApiError for the control plane.
+    The Cluster is read from the control plane, and nothing is done if it does not exist. Returns ``changed``, and as
+    ``copies`` the contexts whose copy was missing or outdated. In check mode, nothing is written. A data plane that is
+    not in the inventory is skipped, and one that fails only causes a warning. Raises ApiError for the control plane.
     """
     spec = module.spec
     contexts = Contexts(module.spec)

@@ -42,9 +42,10 @@ def read_record_data(client: Client, namespace: str) -> dict[str, str]:
 
 
 def parse_record(context: str, namespace: str, data: Mapping[str, str]) -> ContextRecord | None:
-    """Return the record of contexts in the data of its ConfigMap, as ``read_record`` does.
+    """Return the record of contexts in the data of its ConfigMap, or None if the data has no record.
 
-    ``context`` and ``namespace`` say in a ModuleError where the ConfigMap is.
+    The record maps each context to ``uid``, ``server`` and ``ca_hash``. Raises ModuleError if the content is invalid.
+    ``context`` and ``namespace`` only say in that error where the ConfigMap is.
     """
     text = data.get("contexts")
     if text is None:
@@ -68,6 +69,8 @@ def get_control_plane_uid(namespace: Mapping[str, Any] | None) -> str:
 
 def update_record(module: Module[OneContextSpec]) -> dict[str, Any]:
     """Write the identity of each context that responds into the record of contexts, and keep the other entries.
+
+    The ConfigMap also gets the host in the inventory of each context that has another name in the kubeconfig.
 
     Returns ``changed``, ``diff``, and the new record as ``contexts``. In check mode, nothing is written. Raises
     ApiError. Raises ModuleError before writing if a context leads to another cluster than recorded or expected, if two
@@ -115,7 +118,8 @@ def _make_data(record: ContextRecord, hosts: Mapping[str, str]) -> dict[str, str
     """Return the data of the ConfigMap that holds the record of contexts.
 
     ``hosts`` maps a name in KubeBlocks to its host in the inventory, for contexts that have another name in the
-    kubeconfig.
+    kubeconfig. The keys of the result are ``format``, and ``contexts`` and ``hosts`` as JSON unless they are empty. If
+    both are empty, the result is {}.
     """
     texts = {
         key: json.dumps(value, indent=1, sort_keys=True) for key, value in (("contexts", record), ("hosts", hosts))

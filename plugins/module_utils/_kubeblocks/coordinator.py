@@ -10,7 +10,7 @@ from .credentials import Credentials
 
 
 class Coordinator(ABC):
-    """Manage the users of a coordinator.
+    """Define the abstract methods that manage the users of a coordinator, which a subclass implements for etcd.
 
     The argument ``admin`` is the user who makes a change, or None if the coordinator has no authentication. All methods
     raise ModuleError if they fail.
@@ -18,19 +18,31 @@ class Coordinator(ABC):
 
     @abstractmethod
     def has_user(self, user: Credentials) -> bool:
-        """Return whether the coordinator has this user with its rights, so that ``add_user`` was completed."""
+        """Return whether the coordinator has this user with its rights, so that ``add_user`` was completed.
+
+        A subclass implements this abstract method. The result is also False if the password is refused.
+        """
 
     @abstractmethod
     def add_user(self, admin: Credentials | None, user: Credentials, prefix: str) -> None:
-        """Create a user in the coordinator that may read and write only the keys with this prefix."""
+        """Create a user in the coordinator that may read and write only the keys with this prefix.
+
+        A subclass implements this abstract method. An existing user of that name is replaced.
+        """
 
     @abstractmethod
     def set_password(self, admin: Credentials | None, user: Credentials) -> None:
-        """Change the password of a user in one step, so that either the old or the new password always works."""
+        """Change the password of a user in one step, so that either the old or the new password always works.
+
+        A subclass implements this abstract method. ``user`` has the new password.
+        """
 
     @abstractmethod
     def delete_user(self, admin: Credentials | None, name: str, prefix: str) -> None:
-        """Delete a user of the coordinator and the keys with this prefix. It is no error if they do not exist."""
+        """Delete a user of the coordinator and the keys with this prefix. It is no error if they do not exist.
+
+        A subclass implements this abstract method.
+        """
 
 
 OpenCoordinator = Callable[

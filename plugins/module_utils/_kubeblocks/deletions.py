@@ -55,6 +55,7 @@ def await_deletions(module: Module, dismiss: Callable[[Client, str], None]) -> b
                 dismiss(client, key)
 
     def find_left() -> list[str]:
+        """Return the Clusters that are still being deleted, and make the operator look at them again."""
         left = _list_deleted(control)
         _request_reconciliation(control, left)
         return left
@@ -68,7 +69,10 @@ def await_deletions(module: Module, dismiss: Callable[[Client, str], None]) -> b
 
 
 def _list_deleted(control: Client) -> list[str]:
-    """Return namespace/name of each Cluster with members in data planes that the operator is to delete."""
+    """Return the ``namespace/name`` of each Cluster that is being deleted and has a placement.
+
+    Clusters with the policy DoNotTerminate are left out, because the operator does not delete them. Raises ApiError.
+    """
     return [
         key
         for key, cluster in list_clusters(control).items()
@@ -77,7 +81,10 @@ def _list_deleted(control: Client) -> list[str]:
 
 
 def _request_reconciliation(control: Client, clusters: Collection[str]) -> None:
-    """Change an annotation of the InstanceSets of these Clusters, so that the operator looks at them again."""
+    """Change an annotation of the InstanceSets of these Clusters, so that the operator looks at them again.
+
+    ``clusters`` are given as ``namespace/name``. Only InstanceSets that are being deleted are changed. Raises ApiError.
+    """
     patch = {"metadata": {"annotations": {_RECONCILE_ANNOTATION: datetime.now(UTC).isoformat()}}}
     for body in control.list(collection_path(*_INSTANCE_SETS), metadata_only=True):
         metadata = body["metadata"]

@@ -41,6 +41,7 @@ def find_former_pods(
                 names_by_context.setdefault(context, []).append(name)
 
     def query(context: str) -> list[Mapping[str, Any]]:
+        """Return the metadata of the former members' Pods in one context, or [] if it is not the marked cluster."""
         client = clients[context]
         if read_cluster_uid(client) != (marks[context].get("identity") or {}).get("uid"):
             return []
@@ -99,7 +100,9 @@ def stop_former_members(
 def check_former_members(contexts: Contexts, marks: Mapping[str, Mapping[str, Any]]) -> list[Finding]:
     """Return a warning for each marked context in which former members run under the name of a new Cluster.
 
-    No cluster is queried if ``marks`` is empty. Raises ApiError for the control plane.
+    ``marks`` is the record of marks, and no cluster is queried if it is empty. A marked context that does not respond
+    is skipped. The list is also empty if there is no client for the control plane. Raises ApiError for the control
+    plane.
     """
     clients = contexts.clients() if marks else {}
     if contexts.control not in clients:

@@ -47,8 +47,9 @@ def verify_identity(module: Module[OneContextSpec]) -> None:
     Later modules only compare the UIDs of their own cluster and of the control plane. The clients of the other clusters
     do that before they write. The verified UIDs are put into ``module.uids`` and into the option ``contexts``.
 
-    An invalid inventory also causes ModuleError, and a cluster that does not respond can cause ApiError. Without the
-    option ``contexts``, nothing is verified.
+    An invalid inventory also causes ModuleError. So do a record in another format, two contexts that lead to the same
+    cluster, and a data plane that belongs to another control plane. A cluster that does not respond can cause ApiError.
+    Without the option ``contexts``, nothing is verified.
     """
     spec = module.spec
     contexts = Contexts(module.spec)
@@ -128,9 +129,12 @@ def _require_same(expected: Mapping[str, str], observed: Mapping[str, str]) -> N
 def _check_record(module: Module, client: Client, control: Client, known: Mapping[str, str]) -> dict[str, str]:
     """Compare the clusters with the record of contexts, and return the UID of each context that is verified.
 
-    The result has the ``known`` UIDs. If the module works on the control plane, it also has those of all data planes
-    that are not marked. Raises ModuleError if a context leads to another cluster than recorded, if two contexts lead to
-    the same cluster, or if a data plane belongs to another control plane.
+    The result has the ``known`` UIDs. If the module works on the control plane, it also has those of the data planes
+    that are not marked. A data plane that does not respond gets its recorded UID, or is left out if it has none.
+
+    Raises ModuleError if the record has another format, if a context leads to another cluster than recorded, if two
+    contexts lead to the same cluster, or if a data plane belongs to another control plane. Without a record, a data
+    plane that does not respond causes ModuleError too. Also raises ApiError.
     """
     contexts = Contexts(module.spec)
     namespace = module.spec.operator_namespace

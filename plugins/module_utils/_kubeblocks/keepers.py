@@ -108,7 +108,11 @@ def _plan_keeper(client: Client, database: Database, image: str, settings: PodSe
 
 
 def _list_pauses(database: Database, restores: Restores) -> dict[str, str]:
-    """Return the members that must not start with their old data, each with the reason."""
+    """Map the Pod of each member that must not start with its old data to the reason, as a text.
+
+    These are the members that a finished restore has given up and that still have their data, and those that an
+    interrupted restore is giving up.
+    """
     restore = restores.get(database.key)
     pending = restore["given_up"] if restore and is_interrupted(restore) else {}
     given_up = [pod for key, pod in list_old_members(restores) if key == database.key]
@@ -123,8 +127,9 @@ def follow_restores(
     In a marked cluster, this also deletes the Pods of paused members that have not started yet. It skips a cluster that
     does not respond or is not the recorded cluster, and warns of a cluster that fails later.
 
-    Returns the clients of the clusters that have members and respond, so that the caller waits for no other cluster.
-    Raises ApiError for the control plane.
+    Returns by context the clients of the clusters that have members and respond, so that the caller waits for no other
+    cluster. These include a cluster that was skipped because it is not the recorded one. In check mode, nothing is
+    written. Raises ApiError for the control plane, and ModuleError if one of its records is invalid.
     """
     namespace = module.spec.operator_namespace
     restores = read_present_restores(control_plane, namespace)
@@ -134,6 +139,7 @@ def follow_restores(
     uids, _unreachable = query_all(contexts, lambda context: read_cluster_uid(clients[context]), _PAUSE_SECONDS)
 
     def update(context: str) -> None:
+        """Update the pauses in one context, and if it is marked, delete the pending Pods of paused members."""
         client = clients[context]
         for database in databases:
             update_pauses(module, client, database, restores)
@@ -153,7 +159,9 @@ def follow_restores(
 def withdraw_pods(module: Module, client: Client, database: Database, restores: Restores) -> None:
     """Delete each Pod of a paused member that has not started yet, for example because it waits for a node.
 
-    The keeper may have created it before the pause, and nobody can reach its data before it starts. Raises ApiError.
+    The keeper may have created the Pod before the pause, and nobody can reach its data before it starts. A Pod stays if
+    its claim is missing or is being deleted, because the volume would go with the Pod. Each deletion is displayed. This
+    deletes in check mode too. Raises ApiError.
     """
     paused = _list_pauses(database, restores)
     for member in database.members_in(client.context):
@@ -211,7 +219,8 @@ def _await_saved_pods(module: Module, client: Client, database: Database) -> Non
 def check_keeper(client: Client, database: Database, *, is_marked: bool) -> list[Finding]:
     """Return warnings for ``status`` if the keeper of a database in one data plane is paused, missing or useless.
 
-    In a marked cluster, only pauses are reported. Raises ApiError.
+    There is also a warning for each member whose PersistentVolumeClaim is being deleted. In a marked cluster, only
+    pauses are reported. The list is empty for a data plane without a member. Raises ApiError.
     """
     members = database.members_in(client.context)
     if not members:
@@ -257,7 +266,8 @@ def _has_deleted_claim(client: Client, database: Database, member: str) -> bool:
 def _read_problem(client: Client, namespace: str, deployment: Mapping[str, Any]) -> str:
     """Return why a keeper that runs cannot work, or an empty text. Raises ApiError.
 
-    The answer is in its log, because a keeper that does not reach its API server can tell it in no other way.
+    The answer is the last line in the log of its first ready Pod, because a keeper that does not reach its API server
+    can tell it in no other way. The text is also empty if no Pod is ready, or if the log cannot be read.
     """
     path = collection_path("v1", "Pod", namespace)
     for pod in client.list(path, labels=make_selector(deployment["spec"]["selector"]["matchLabels"])):

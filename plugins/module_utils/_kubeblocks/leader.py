@@ -33,7 +33,8 @@ class LeaderMove(ABC):
     def choose(self) -> LeaderChoice:
         """Read the state of all members, and decide whether the leader must move, and to which member.
 
-        Raises ApiError if the database requires a user.
+        Nothing is moved. The result has the present ``leader``, and a ``target`` if the leader must move. If there is
+        no leader or no move is possible, its ``problem`` says why. Raises ApiError if the database requires a user.
         """
         return choose_leader(self.read_candidates(), self.avoided, self.requested)
 
@@ -58,15 +59,16 @@ class LeaderMove(ABC):
     def read_candidates(self) -> list[Candidate]:
         """Ask the members for their state, and return a candidate for each Pod of the database.
 
-        A candidate in a marked context has a ``problem``, unless it leads. The candidates in marked contexts must come
-        last, because the first leader in the list counts.
+        The subclass of each engine implements this abstract method. A candidate in a marked context has a ``problem``,
+        unless it leads. The candidates in marked contexts must come last, because the first leader in the list counts.
         """
 
     @abstractmethod
     def hand_over(self, leader: Candidate, target: Candidate) -> Candidate:
         """Make the leader hand over to the target, and return the new leader. Raises ApiError.
 
-        The new leader is the target, or another member that is as good.
+        The subclass of each engine implements this abstract method. The new leader is the target, or another member
+        that is as good.
         """
 
 

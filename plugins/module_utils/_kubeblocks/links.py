@@ -56,7 +56,10 @@ def read_objects(clients: Mapping[str, Client], links: Sequence[Link]) -> Object
 
 
 def check_links(clients: Mapping[str, Client], key: str, links: Sequence[Link]) -> list[Finding]:
-    """Return a failure for each fault of the links of the database ``key``, in the clusters that respond."""
+    """Return a failure for each fault of the links of the database ``key``, in the clusters that respond.
+
+    A cluster that fails or takes more than 30 seconds is skipped, and so are the links to its members.
+    """
     objects = query_all(clients if links else (), lambda name: _list_objects(clients[name], links), _SECONDS)[0]
     return find_wrong_links(key, links, objects)
 
@@ -73,6 +76,7 @@ def update_links(module: Module, clients: Mapping[str, Client], links: Sequence[
     local = [link for link in links if link.context in clients]
 
     def find_missing() -> list[str]:
+        """Read, check and write the links once, and return a line for each member that has no address yet."""
         objects = read_objects(clients, links)
         check(objects)
         for link in (each for each in local if each.is_needed_in(each.context)):
@@ -125,6 +129,8 @@ def _write(
     """Write the objects of one link if any of them is missing or changed, and return the changes.
 
     The first of ``bodies`` is the Service. It becomes the owner of the others, so that they are deleted with it.
+    ``objects`` has what exists in the cluster. In check mode, nothing is written. Raises ApiError, and ModuleError if
+    an object is foreign.
     """
     observed = [objects.get(get_key(body)) for body in bodies]
     require_own_objects(client.context, observed)

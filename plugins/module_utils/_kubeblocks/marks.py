@@ -111,9 +111,10 @@ def connect_unmarked(module: Module) -> dict[str, Client]:
 def read_mark_state(client: Client, namespace: str, deployments: Sequence[Mapping[str, Any]]) -> dict[str, Any]:
     """Read the record of marks, and return it together with the contexts in the operator's Deployments.
 
-    ``marked`` lists the contexts to treat as unavailable. ``marks`` has the entries of the active marks by context.
-    ``disabled_contexts`` maps each Deployment to the contexts that are disabled in it. ``operator_contexts`` lists the
-    contexts that the operator manages. Raises ApiError, and ModuleError if the record is invalid.
+    The result is a dictionary with four keys. ``marked`` lists the contexts to treat as unavailable. ``marks`` has the
+    entries of the active marks by context. ``disabled_contexts`` maps the name of each Deployment to the contexts that
+    are disabled in it. ``operator_contexts`` lists the contexts that the first Deployment manages, and is empty without
+    one. Raises ApiError, and ModuleError if the record is invalid.
     """
     recorded = read_marks(client, namespace)
     return {
@@ -157,9 +158,10 @@ def hash_samples(samples: Any) -> str:
 
 
 def encode_marks(marks: Marks, history: Sequence[Any]) -> dict[str, dict[str, str]]:
-    """Return the ``data`` of the ConfigMap that holds the marks and their history as JSON.
+    """Return the fields of the ConfigMap that hold the marks and their history as JSON.
 
-    Marks of more than 1,000,000 bytes are compressed, and go into ``binaryData`` of the result instead.
+    The result is ``{"data": {"marks": ..., "history": ...}}``. Marks of more than 1,000,000 bytes are compressed, and
+    go into ``marks.gz`` under the further key ``binaryData`` instead.
     """
     text, events = (json.dumps(value, indent=1, sort_keys=True) for value in (marks, history))
     if len(text) <= _MAX_TEXT_BYTES:

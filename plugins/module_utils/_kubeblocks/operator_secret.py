@@ -155,7 +155,11 @@ def update_credentials(module: Module[OperatorContextsSpec]) -> dict[str, Any]:
 
 
 def _update(module: Module[OperatorContextsSpec]) -> dict[str, Any]:
-    """Make one attempt at ``update_credentials``, which raises ApiError if the Secret changes meanwhile."""
+    """Make one attempt to give the operator's Secret the address, the CA and a valid token of each data plane.
+
+    The result and the errors are those of ``update_credentials``. If the Secret changes meanwhile, this raises ApiError
+    with the status 409. In check mode, nothing is written.
+    """
     spec = module.spec
     client = module.client()
     contexts = Contexts(spec)
@@ -234,8 +238,13 @@ def _make_entry(
 ) -> dict[str, Any]:
     """Return the ``server``, the ``ca`` and a valid ``token`` of one data plane, and the ``reason`` for a renewal.
 
-    A new token is only created by the cluster that ``recorded`` names. In check mode, a token that would be renewed is
-    "". ``own_uid`` is the UID of the control plane, in case this data plane is the same cluster.
+    ``token`` is the present token. If it can stay, ``reason`` is "". Otherwise a new token is created, except in check
+    mode, where the token of the result is "". ``recorded`` is the context's entry in the record of contexts, or {}.
+    ``own_uid`` is the UID of the control plane: if this data plane is the same cluster, its address from inside is
+    used.
+
+    Raises ApiError. Raises ModuleError if the ServiceAccount is missing outside check mode, or if a new token is due
+    and the cluster is not the recorded one or refuses the token.
     """
     spec = module.spec
     namespace = spec.operator_namespace
@@ -263,7 +272,11 @@ def _make_entry(
 
 
 def _make_token_result(context: str, answer: Mapping[str, Any]) -> dict[str, Any]:
-    """Return the facts about one context's token for the result of the module, without the token itself."""
+    """Return the facts about one context's token for the result of the module, without the token itself.
+
+    The keys are ``context``, ``renewed``, ``reason``, ``expires`` (UTC in ISO 8601), ``granted_seconds`` (the whole
+    lifetime) and ``server``. Without a token, as in check mode, ``expires`` is "" and ``granted_seconds`` is 0.
+    """
     claims = parse_token_claims(answer["token"])
     expires = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(claims["exp"])) if claims.get("exp") else ""
     return {

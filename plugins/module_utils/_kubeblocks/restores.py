@@ -139,7 +139,11 @@ def list_old_members(restores: Restores) -> dict[tuple[str, str], str]:
 
 
 def find_given_up(restores: Restores) -> set[str]:
-    """Return the contexts with members that the last restore of a database has given up, and that are not repaired."""
+    """Return the contexts with members that the last restore of a database has given up, and that are not repaired.
+
+    Unlike in ``list_old_members``, a restore that has not finished counts too, and so do members that can no longer use
+    their old data. The restore ``before`` an interrupted one does not count.
+    """
     return {context for restore in restores.values() for context in restore.get("given_up", {}).values()}
 
 
@@ -154,7 +158,8 @@ def is_interrupted(restore: Restore | None) -> bool:
 def describe_unfinished(client: Client, namespace: str) -> list[Finding]:
     """Return a finding for status for each restore that may have replaced data, and has not finished.
 
-    There are no findings if the credential may not read the record.
+    Restores of Clusters that were deleted since are left out. There are no findings if a request fails, for example
+    because the credential may not read the record. An invalid record causes one finding, and no error.
     """
     try:
         unfinished = {key: restore for key, restore in read_restores(client, namespace).items() if _is_halfway(restore)}

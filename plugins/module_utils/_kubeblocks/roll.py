@@ -55,15 +55,16 @@ class Roll(ABC):
     def observe(self) -> RollView:
         """Read and return the present state of the members and their clusters.
 
-        A cluster that does not respond must be reported in the result, and must not cause an ApiError.
+        The subclass of each engine implements this abstract method. A cluster that does not respond must be reported in
+        the result, and must not cause an ApiError.
         """
 
     @abstractmethod
     def move_leader(self, member: RollMember) -> None:
         """Hand the leadership over from this member, which is the last that needs a new Pod.
 
-        All members are healthy when this is called. Afterwards the member must not lead, or must no longer need a new
-        Pod.
+        The subclass of each engine implements this abstract method. All members are healthy when it is called.
+        Afterwards the member must not lead, or must no longer need a new Pod.
         """
 
     def replace(self, member: RollMember) -> None:
@@ -98,11 +99,16 @@ class Roll(ABC):
             (self.move_leader if step.kind == Action.MOVE_LEADER else self.replace)(member)
 
     def _await_step(self) -> Step:
-        """Observe the database until the next step is not to wait, and return that step or raise ModuleError."""
+        """Observe the database until the next step is not to wait, and return that step or raise ModuleError.
+
+        The error is raised after the option ``wait_timeout``, or when a cluster has not responded for 30 seconds while
+        ``is_new`` is false. The step is not carried out.
+        """
         steps = list[Step]()
         timeout = self.module.spec.wait_timeout
 
         def find_missing() -> list[str]:
+            """Observe once, put the next step into ``steps``, and return why the roll must wait, if it must."""
             view = self.observe()
             seconds = self._count_seconds(view)
             if view.unreachable and seconds[""] >= _LOST_SECONDS and not self.is_new:
@@ -126,7 +132,8 @@ class Roll(ABC):
     def _count_seconds(self, view: RollView) -> Counter[str]:
         """Return for how many seconds each member's present Pod has been unhealthy, and remember when that began.
 
-        The key "" says for how long at least one cluster has not responded.
+        The result has whole seconds by the name of the Pod, counted from the first call that saw the failure, and 0 for
+        a healthy member. The key "" says for how long at least one cluster has not responded.
         """
         now = time.monotonic()
         failing = [f"{each.pod} {each.uid}" for each in view.members if not each.is_healthy]

@@ -89,7 +89,11 @@ def create_stubs(module: Module, database: Database) -> dict[str, Any]:
 
 
 def _plan(module: Module, client: Client, database: Database, clusters: Mapping[str, Any]) -> list[Change]:
-    """Return the changes that give one data plane the CRD and the stub, or raise ModuleError if they are unsafe."""
+    """Return the changes that give one data plane the CRD and the stub, or raise ModuleError if they are unsafe.
+
+    They are unsafe if the CRD or the stub is foreign, or if a new CRD would make Kubernetes delete objects of a real
+    Cluster. If the CRD exists already, that danger only causes a warning. Nothing is written. Raises ApiError.
+    """
     desired = [CRD, make_stub(database.namespace, database.name)]
     observed = [client.get(object_path(body)) for body in desired]
     refusal = f"{client.context}: cannot create the stub of Cluster {database.key}, which KubeBlocks 0.9 needs"
@@ -133,7 +137,8 @@ def delete_stubs(client: Client, is_deleted: Callable[[str], bool], *, dry_run: 
 
     ``is_deleted`` gets the ``namespace/name`` of each stub, and says whether its Cluster is deleted. Returns a
     description of each deleted object. With ``dry_run``, nothing is deleted, and the Pods are assumed to be gone.
-    Raises ApiError, and ModuleError if the CRD does not disappear in time.
+    Raises ApiError, and ModuleError if the CRD does not disappear in time. Nothing is done in a cluster that lacks the
+    minimal CRD of this collection, and foreign stubs stay.
     """
     if client.series is not OLDER or not has_own_crd(client):
         return []

@@ -125,8 +125,9 @@ def recover_files(control: Client, clients: Mapping[str, Client], database: Data
 def update_copies(module: Module, clients: Iterable[Client], copies: Sequence[Copy]) -> bool:
     """Write the control plane's present TLS files into the mounted Secrets of clusters that return.
 
-    The certificates there may have expired meanwhile. Returns whether any Secret was missing or outdated. In check
-    mode, nothing is written. Raises ApiError and ModuleError.
+    The certificates there may have expired meanwhile. A copy is skipped in a cluster without a member of its database,
+    and if the control plane lacks its files. Each write is displayed. Returns whether any Secret was missing or
+    outdated. In check mode, nothing is written. Raises ApiError, and ModuleError if a Secret is foreign.
     """
     control = module.client()
     is_changed = False
@@ -234,7 +235,11 @@ class Renewal:
         return rules.get_ca_name(self.database.name)
 
     def _list_requested(self) -> set[str]:
-        """Return the names of the Services and those in the option ``tls_names``, or raise if one is invalid."""
+        """Return the set of names that the certificate must have: ``names``, and those in the option ``tls_names``.
+
+        The names are normalized. Only a module that declares the database has that option. Raises ModuleError if an
+        entry of the option is neither a host name nor an address.
+        """
         more = self.module.spec.tls_names if isinstance(self.module.spec, DeclaredSpec) else []
         if invalid := [repr(name) for name in more if not is_host(name.removeprefix("*."))]:
             raise ModuleError(
@@ -267,7 +272,10 @@ class Renewal:
         return certificates.read_names(self.files[CERTIFICATE].encode())
 
     def _count_days(self) -> float:
-        """Return the days until the members' certificate or a CA above it expires, whichever is first."""
+        """Return the days until the members' certificate or a CA above it expires, whichever is first.
+
+        The number has a fraction, and is 0 or negative after the expiry.
+        """
         used = split_certificates(self.files[CERTIFICATE])
         for trusted in split_certificates(self.files[TRUSTED]):  # each comes before its signer
             if any(certificates.is_signed_by(each.encode(), trusted.encode()) for each in used):
@@ -306,6 +314,9 @@ class Renewal:
 
     def _load(self) -> dict[str, str]:
         """Make the running programs use the present TLS files, and return the files with PENDING updated.
+
+        This takes the Lease, waits until the Pods have the files, and calls ``load_trust`` if the trusted CAs are new,
+        which can restart members. In check mode, none of that is done. The returned files are not saved.
 
         New trusted CAs stay pending while a cluster is marked: a restart would stop writes, and the member there would
         miss it. After ALL_NEW they are loaded all the same, because the database is down until then.

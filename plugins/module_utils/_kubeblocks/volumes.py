@@ -93,6 +93,7 @@ class Volumes:
         names = [each["name"] for each in control.get(path, missing_ok=False)["spec"]["componentSpecs"]]
 
         def set_size(owner: str, spec: str) -> None:
+            """Patch the size of the first claim template under the JSON pointer ``spec`` of the object at ``owner``."""
             field = f"{spec}/volumeClaimTemplates/0/spec/resources/requests/storage"
             control.patch(owner, [{"op": "replace", "path": field, "value": size}], JSON_PATCH)
 
@@ -121,9 +122,10 @@ class Volumes:
     def replace(self, pod: str, *, force: bool) -> None:
         """Delete the Pod and the PersistentVolumeClaim of a member, with its data, and request new ones.
 
-        This waits until the old objects are gone, but not for the new ones. With ``force``, the deletion of the Pod is
-        forced if its node has not ended it after 45 seconds. Raises ApiError, and ModuleError after the option
-        ``wait_timeout``.
+        If the operator would still create smaller volumes, this first makes it request ``size``. This waits until the
+        old objects are gone, but not for the new ones. With ``force``, the deletion of the Pod is forced if its node
+        has not ended it after 45 seconds. This deletes in check mode too. Raises ApiError, and ModuleError after the
+        option ``wait_timeout``.
         """
         client = self.clients[self.database.get_context(pod)]
         pod_path = get_pod_path(self.database, pod)
@@ -131,6 +133,7 @@ class Volumes:
         old = {path: _read_uid(client, path) for path in (claim_path, pod_path)}
 
         def list_old(path: str) -> list[str]:
+            """Return a list with one line if the old object still exists at this path, or else an empty list."""
             is_old = old[path] and _read_uid(client, path) == old[path]
             return [f"{describe_path(path)} still exists"] if is_old else []
 

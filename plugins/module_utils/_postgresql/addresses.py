@@ -31,7 +31,11 @@ ask "$1" || { sleep 2; ask "$1"; } || echo "closed $1"
 
 
 def find_closed_addresses(clients: Mapping[str, Client], database: Database) -> list[Finding]:
-    """Return a failure for each cluster in which clients do not reach the primary, or that could not be tried."""
+    """Return a failure for each cluster in which clients do not reach the primary, or that could not be tried.
+
+    A Pod in each of the clusters in ``clients`` tries the local address of the database, which takes up to 40 seconds.
+    No error is raised for a cluster that does not respond.
+    """
     found, errors = query_all(clients, lambda context: _try_address(clients[context], database), 2 * _SECONDS)
     host = f"{database.name}.{database.namespace}.svc"
     findings = []

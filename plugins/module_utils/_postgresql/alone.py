@@ -42,7 +42,9 @@ def restore(module: Module[RestoreSpec], database: Database) -> dict[str, Any]:
 
     Nothing changes if two members have their data and one is the primary, or if a member goes on alone already. Returns
     the result of the module database_restore, whose ``source`` is the chosen member. Raises ModuleError if the risk is
-    not accepted, or if the database has no primary in the end.
+    not accepted, or if the database has no primary in the end. ModuleError is also raised if the options name a backup.
+    Check mode only chooses the member. Otherwise this waits for the promotion, and until the members in the option
+    ``give_up`` have heard of it.
     """
     if module.spec.backup:
         raise ModuleError(f"{database.key}: to restore its backups, add it to the inventory, and run restore.")
@@ -55,7 +57,12 @@ def restore(module: Module[RestoreSpec], database: Database) -> dict[str, Any]:
 
 
 def _go_on(module: Module[RestoreSpec], clients: Mapping[str, Client], database: Database) -> dict[str, Any]:
-    """Choose and promote the member that goes on alone, unless that is not needed, and return the result."""
+    """Choose and promote the member that goes on alone, unless that is not needed, and return the result.
+
+    The result is that of the module database_restore. A promotion that has begun is only awaited, and check mode
+    promotes nothing. Raises ModuleError if two members have their data but no primary, if the risk of exactly one
+    member is not accepted, or if the promotion takes too long.
+    """
     cluster = module.client().get(cluster_path(database.namespace, database.name), missing_ok=False)
     setup = get_setup(cluster)
     reports = read_reports(clients, database)
@@ -104,7 +111,9 @@ def _choose(
 def _begin(module: Module, client: Client, database: Database, last: Report) -> None:
     """Save the new vote number in the Cluster, and then tell the member's guard to go on alone.
 
-    In this order, the control plane knows the new number before the member uses it.
+    In this order, the control plane knows the new number before the member uses it. The Lease is held meanwhile. This
+    does not wait for the promotion. Raises ApiError, and ModuleError if the member's context leads to another cluster
+    than the recorded one.
     """
     control = module.client()
     namespace = module.spec.operator_namespace

@@ -152,8 +152,9 @@ def read_store_settings(module: Module[PostgresqlSpec], database: Database, setu
     """Return the settings of the store for the members, and the findings that keep them from being made.
 
     The settings are JSON that is made from the module's options, the files that they name and the user's Secret in the
-    control plane. Never print them. They are empty if there are findings, or if the setup has no backups. Raises
-    ApiError.
+    control plane. Never print them. They are empty if there are findings, or if the setup has no backups. The findings
+    are about a CA certificate that cannot be read, and a Secret that is missing or lacks the credentials. Neither the
+    key file nor the store is checked here. Raises ApiError.
     """
     if not setup.backup_image:
         return "", []
@@ -242,8 +243,9 @@ def back_up(
     """Let a healthy member write a base backup to the store, and test its restore if the options ask for that.
 
     A replica is preferred, and the clusters in ``marked`` are left out. ``uids`` has the identity that each context
-    must still have. Returns the result of the module database_backup, with ``changed`` and ``summary``. Raises
-    ApiError, and ModuleError if the database has no store or no healthy member, or if the backup or its test fails.
+    must still have. Backups that have expired are deleted. Check mode only displays which member would be used. Returns
+    the result of the module database_backup, with ``changed`` and ``summary``. Raises ApiError, and ModuleError if the
+    database has no store or no healthy member, or if the backup or its test fails.
     """
     database = parse_database(cluster, POSTGRESQL)
     setup = get_setup(cluster)
@@ -268,7 +270,11 @@ def back_up(
 
 
 def _take(module: Module[BackupSpec], members: list[Commands], cluster: Mapping[str, Any]) -> str:
-    """Take a base backup in the first member, test it in the cluster of the second if asked, and return a summary."""
+    """Take a base backup in the first member, test it in the cluster of the second if asked, and return a summary.
+
+    The test only runs with the option ``restore_test``. Raises ModuleError if the backup or its test fails, or if there
+    is no second member for the test. The backup stays in the store if only the test fails.
+    """
     key = parse_database(cluster, POSTGRESQL).key
     first = members[0]
     try:
@@ -291,7 +297,11 @@ def _take(module: Module[BackupSpec], members: list[Commands], cluster: Mapping[
 
 
 def _prove(module: Module[BackupSpec], client: Client, cluster: Mapping[str, Any]) -> str:
-    """Restore and check the archive in a temporary Pod, and return a phrase about its last commit."""
+    """Restore and check the archive in a temporary Pod, and return a phrase about its last commit.
+
+    Raises CommandError if the test fails or the cluster lacks the settings of the store, ModuleError if the Pod does
+    not start, and ApiError.
+    """
     database = parse_database(cluster, POSTGRESQL)
     setup = get_setup(cluster)
     seconds = module.spec.timeout

@@ -94,8 +94,9 @@ class Change:
     def plan(self, members: Members) -> tuple[Setup, Growth]:
         """Check the requested change, and return the new setup and the volumes that must grow.
 
-        A new image or new parameters are tried first, and the setup has the result of that trial. Raises ModuleError
-        with the reasons against the change.
+        A new image or new parameters are tried first in a temporary Pod, and the setup has the result of that trial.
+        Check mode uses the Pod of a member instead, or skips the trial. A request for another coordinator is ignored
+        with a warning. Raises ModuleError with the reasons against the change.
         """
         module = self.module
         database = self.database
@@ -128,9 +129,10 @@ class Change:
     def plan_store(self, setup: Setup) -> tuple[Setup, str]:
         """Check the requested store, and return the unchanged setup and the settings of the store for the members.
 
-        The settings are empty without backups. They are also empty, with a warning, if they cannot be made but the
-        place of the backups stays the same, so that the members keep theirs. Raises ModuleError if the store is
-        unusable, or if the archive would get a second encryption key.
+        Except in check mode, temporary Pods try settings that a member does not have yet. The settings are empty
+        without backups. They are also empty, with a warning, if they cannot be made but the place of the backups stays
+        the same, so that the members keep theirs. Raises ModuleError if the store is unusable, or if the archive would
+        get a second encryption key.
         """
         module = self.module
         database = self.database
@@ -150,8 +152,8 @@ class Change:
     def _try(self, setup: Setup, members: Members) -> Setup:
         """Run the trial of a setup, and return the setup with the result, or raise ModuleError if it is refused.
 
-        Check mode creates no Pod. It uses the Pod of a member that has the image and the memory, or else skips the
-        trial.
+        Check mode creates no Pod. It uses the Pod of a member that has the image and the memory, or else warns, skips
+        the trial, and returns the setup with empty ``values``.
         """
         module = self.module
         database = self.database
@@ -175,7 +177,9 @@ class Change:
     def _check_older_image(self, setup: Setup, members: Members) -> list[Finding]:
         """Try new parameters in a member that still has the old image, and return the refusals.
 
-        This is needed because the members get new parameters before they get the new image.
+        This is needed because the members get new parameters before they get the new image. Nothing is tried if the
+        requested parameters stay the same, or if no server with another image has answered. ``shared_buffers`` is left
+        out.
         """
         existing = get_setup(self.cluster)
         older = [each for each in members.by_pod.values() if each.settings and each.image != setup.image]
@@ -187,7 +191,10 @@ class Change:
         return explain_older_image(findings, older[0].image)
 
     def _try_in_member(self, usable: Sequence[ObservedMember], setup: Setup) -> tuple[Setup, list[Finding]]:
-        """Run the trial of a setup in the container of one of these members, preferably a replica."""
+        """Run the trial of a setup in the container of one of these members, preferably a replica.
+
+        Returns the setup with the result of the trial, and the findings.
+        """
         pod = min(usable, key=lambda each: each.is_primary).pod
         return try_in_container(self._get_client(pod), (self.database.namespace, pod, POSTGRESQL), setup)
 
@@ -227,6 +234,8 @@ def change(
     The certificates and links come first. Then the change is checked, and members in replaced clusters are locked out.
     The volumes, the objects, the members, the proxies and the users follow. ``lock`` takes the Lease, and
     ``open_coordinator`` opens the coordinator. Raises ModuleError if the change is refused, or does not work in time.
+    ModuleError is also raised if the Cluster is being deleted, or if a member's cluster that is not marked does not
+    respond.
     """
     finish_deletion(module, cluster)
     # Each write first calls this. A run with an older inventory must not undo what another has done since it began.
@@ -349,10 +358,14 @@ def _describe(module: Module, database: Database, lines: list[str]) -> dict[str,
 
 
 def _require_writes(roll: SetupRoll) -> None:
-    """Raise ModuleError if the members work, and writes still wait, are refused or could be lost."""
+    """Raise ModuleError if the members work, and writes still wait, are refused or could be lost.
+
+    If commits wait, this first waits up to a minute for them. The problems of members that do not stop writes become
+    warnings, except for a pending restart. ModuleError is also raised if no primary answers.
+    """
 
     def find_obstacles() -> list[str]:
-        """Read the members again, and return their alarms, or else their problems.
+        """Read the members again, and return the text of each alarm, or else a line for each of their problems.
 
         A primary that does not answer has no alarm either, which must not count as success.
         """

@@ -133,7 +133,9 @@ def _check_entries(spec: PostgresqlSpec, setup: Setup) -> list[Finding]:
 def check_request(module: Module[PostgresqlSpec], setup: Setup) -> list[Finding]:
     """Return the findings about the requested options that can be seen without asking any cluster.
 
-    If a size or a resource is invalid, only that is returned, because the other checks calculate with them.
+    If a size or a resource is invalid, only that is returned, because the other checks calculate with them. The key
+    file for the backups is read on the Ansible host. The list has refusals and risks, whether or not these are
+    accepted.
     """
     name = module.spec.name
     backup = module.spec.backup
@@ -218,7 +220,8 @@ def create(
     """Write the links, certificates and other objects of a new PostgreSQL, and return a module result.
 
     The remains of an earlier database of this name are deleted first. ``settings`` are those of the store, and
-    ``open_coordinator`` opens the coordinator. This does not wait for the members. Raises ApiError and ModuleError.
+    ``open_coordinator`` opens the coordinator. This does not wait for the members, and check mode writes nothing.
+    Raises ApiError and ModuleError.
     """
     key = module.spec.key
     delete_remains(module, module.client(), open_coordinator, lambda other: other == key)
@@ -261,8 +264,8 @@ def _replace_proxies(
 def update_proxy(module: Module, client: Client, database: Database, setup: Setup, files: Files) -> dict[str, Any]:
     """Write the proxies of one data plane, wait until they are ready, and update their PodDisruptionBudget.
 
-    ``files`` are the certificates of the database. Returns a module result with ``changed`` and ``objects``. Raises
-    ApiError, and ModuleError if the proxies are not ready in time.
+    ``files`` are the certificates of the database. Returns a module result with ``changed`` and ``objects``. Check mode
+    writes and awaits nothing. Raises ApiError, and ModuleError if the proxies are not ready in time.
     """
     objects = make_proxy(database, setup, client.context, files[TRUSTED])
     steps = plan_objects(client, objects)
@@ -279,7 +282,8 @@ def _plan_budget(client: Client, proxies: dict[str, Any]) -> Writes:
     """Plan the PodDisruptionBudget that keeps both Pods of the Deployment ``proxies`` from being evicted together.
 
     There is no budget if only one node can run the proxies. The first proxy could not start again then, and so that
-    node could never be drained.
+    node could never be drained. In that case, the removal of our existing budget is planned. Returns the writes, each
+    with its client, which are none if the Deployment does not exist yet.
     """
     deployment = client.get(object_path(proxies))
     if deployment is None:  # in check mode
@@ -294,7 +298,8 @@ def _plan_budget(client: Client, proxies: dict[str, Any]) -> Writes:
 def _plan_etcd_client(control: Client, clients: Mapping[str, Client], cluster: Mapping[str, Any]) -> Steps:
     """Plan the Secret with the client certificate for the coordinator, in each data plane with a member.
 
-    The certificate is renewed together with those of the etcd.
+    Returns the writes that are needed, each with its client. The certificate is renewed together with those of the
+    etcd.
     """
     copy = list_copies(cluster)[1]
     namespace, _slash, name = copy.source.partition("/")
@@ -320,7 +325,8 @@ def write_objects(
 
     ``observed`` is the existing Cluster, or None for a new database, which gets new passwords. ``files`` are the
     certificates, or None for those in the control plane. ``settings`` are those of the store, or empty to leave them as
-    they are. ``lock`` is called before anything is written. Raises ApiError and ModuleError.
+    they are. ``lock`` is called before anything is written, and check mode writes nothing. Raises ApiError and
+    ModuleError, the latter also if the coordinator does not exist.
     """
     spec = module.spec
     control = module.client()
@@ -401,5 +407,9 @@ def prepare_takeover(
 
 
 def replace_options(existing: Setup, spec: PostgresqlSpec) -> Setup:
-    """Return an existing setup with the options that the module requests, except that it keeps its coordinator."""
+    """Return an existing setup with the options that the module requests, except that it keeps its coordinator.
+
+    The extensions, locales, logical slots and number of users follow the inventory too. Nothing is checked here, so
+    even an option that must never change, such as the version, is taken over.
+    """
     return _add_needs(replace(existing, **_select_options(spec) | {"etcd": existing.etcd}), spec)

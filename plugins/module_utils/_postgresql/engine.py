@@ -63,7 +63,8 @@ def check_takeover(cluster: Mapping[str, Any], clients: Mapping[str, Client]) ->
     """Return the reasons why a new control plane must not create this Cluster again.
 
     The reasons are a setup in another format, and members that run with another Patroni scope, unless a majority has
-    the scope of the Cluster.
+    the scope of the Cluster. Each reason is a text, and the list is empty if the Cluster may be created. The members
+    are asked through ``clients``, and those that do not respond are skipped.
     """
     setup = get_setup(cluster)
     if findings := check_format("its Cluster", setup.format):
@@ -110,7 +111,9 @@ class PostgreSQL(Engine):
     def inspect(self, clients: Clients, database: Database, samples: Sequence[MemberSample]) -> list[Finding]:
         """Return findings about the safety of commits, the addresses for clients, the passwords and the backups.
 
-        The local address is tried again in each cluster in which no member has reached the primary through it.
+        There are also findings about a read-only primary, foreign settings of Patroni, and missing or foreign slots.
+        The passwords are skipped if no healthy primary has named its roles, or if their Secret cannot be read. The
+        local address is tried again in each cluster in which no member has reached the primary through it.
         """
         key = database.key
         reports = get_reports(samples)
@@ -131,11 +134,19 @@ class PostgreSQL(Engine):
     def time_addresses(
         self, client: Client, namespace: str, pod: str, targets: Sequence[Target], seconds: float
     ) -> Times:
-        """Measure from the member in a Pod how long a TCP connection to each target takes, in milliseconds."""
+        """Measure from the member in a Pod how long a TCP connection to each target takes, in milliseconds.
+
+        Returns the median by ``host:port``, with None for a target that was not reached. The result is empty if the
+        command fails. ``seconds`` is the timeout. Raises ApiError.
+        """
         return time_addresses(client, namespace, pod, targets, seconds)
 
     def list_tls_copies(self, cluster: Body) -> list[Copy]:
-        """Return the Secrets with the certificate of a PostgreSQL, and with its client certificate for etcd."""
+        """Return descriptions of the two Secrets with certificates that are kept beside each member.
+
+        No Secret is read. The first Secret has the certificate of the PostgreSQL, and the second has its client
+        certificate for the coordinator.
+        """
         return list_copies(cluster)
 
     def repair(self, module: Module[RepairSpec], database: Database) -> Result:
@@ -162,7 +173,10 @@ class PostgreSQL(Engine):
         return find_member_problems(samples, replicas, unavailable)
 
     def find_alarms(self, key: str, samples: Sequence[MemberSample]) -> list[Finding]:
-        """Return a finding for each primary that completes no commit."""
+        """Return a finding for each primary that completes no commit.
+
+        Members that have not answered are skipped, so an empty list does not show that writes work.
+        """
         return find_alarms(key, samples)
 
     def find_warnings(self, key: str, samples: Sequence[MemberSample]) -> list[Finding]:
@@ -172,14 +186,17 @@ class PostgreSQL(Engine):
     def find_unfinished_change(
         self, key: str, cluster: Mapping[str, Any], samples: Sequence[MemberSample]
     ) -> list[Finding]:
-        """Return warnings if the members' Pods, or the parameters in Patroni, differ from what the Cluster says."""
+        """Return warnings if the members' Pods, or the parameters in Patroni, differ from what the Cluster says.
+
+        Members that have not answered are skipped.
+        """
         outdated = find_outdated(key, samples, parse_database(cluster, POSTGRESQL).definition)
         return outdated + find_other_parameters(key, samples, get_setup(cluster).settings)
 
     def make_probe(self, pod: str, apis: Mapping[str, str]) -> list[str]:
         """Return the command with which a member reports its state, and which members and API servers it reaches.
 
-        ``apis`` maps contexts to the URLs of their API servers.
+        ``apis`` maps contexts to the URLs of their API servers. The command is the same for each ``pod``.
         """
         return make_probe(apis)
 
@@ -188,13 +205,16 @@ class PostgreSQL(Engine):
         return parse_view(text)
 
     def check_replicas(self, replicas: int) -> list[Finding]:
-        """Return no finding about the number of members, because a PostgreSQL always has three."""
+        """Return an empty list for any value of ``replicas``, because a PostgreSQL always has three members."""
         return []  # nobody can choose their number
 
     def check_placement(
         self, replicas: int, placement: Sequence[str], data_planes: Sequence[str], domains: Mapping[str, str]
     ) -> list[Finding]:
-        """Return a refusal unless the placement has three data planes in three different failure domains."""
+        """Return a refusal unless the placement has three data planes in three different failure domains.
+
+        ``domains`` maps contexts to their failure domains. ``replicas`` and ``data_planes`` are ignored.
+        """
         return check_domains(placement, domains)
 
     def make_pod_spec(self, image: str, resources: Mapping[str, Any]) -> dict[str, Any]:

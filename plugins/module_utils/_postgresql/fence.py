@@ -34,8 +34,12 @@ def fence_replaced_clusters(
 ) -> dict[str, str]:
     """Lock out the members in clusters that were replaced, and return the next ``cluster_uids`` of the setup.
 
-    ``clients`` are those of the data planes that are not marked. If the fence cannot be made now, this only warns as
-    long as the new clusters are marked, because they get no passwords then. Otherwise it raises ModuleError.
+    The result has the identity of each member's cluster by context. To lock a member out, the other members get new
+    passwords, and their replication to it is ended. Check mode only displays that.
+
+    ``clients`` are those of the data planes that are not marked. If the fence cannot be made now, this only warns and
+    returns the former identities, as long as the new clusters are marked, because they get no passwords then. Otherwise
+    it raises ModuleError.
     """
     database = parse_database(cluster, POSTGRESQL)
     known = get_setup(cluster).cluster_uids

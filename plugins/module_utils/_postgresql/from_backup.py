@@ -36,7 +36,8 @@ def show_times(module: Module[PostgresqlSpec]) -> None:
     """Display the spans of time to which the backups in the store can be restored.
 
     A temporary Pod lists them in the first data plane that can read the store. A data plane that cannot only causes a
-    warning. Raises ModuleError if the options are refused.
+    warning. Raises ModuleError if the options are refused. Nothing happens if the options ask for no backups. If the
+    settings of the store cannot be made, this only warns.
     """
     spec = module.spec
     setup = make_setup(module.spec, None, ())
@@ -93,8 +94,9 @@ def continue_restore(
 ) -> dict[str, Any]:
     """Continue the unfinished restore of an existing Cluster, and return the result of the module.
 
-    An attempt that has failed is followed by a new attempt, which may have another target time. Raises ModuleError if
-    an attempt with another request has begun and not failed, or if the restore fails.
+    An attempt that has failed is followed by a new attempt, which may have another target time. This waits until the
+    restore is finished, as ``finish_restore`` does, except in check mode. Raises ModuleError if an attempt with another
+    request has begun and not failed, or if the restore fails.
     """
     database = parse_database(cluster, POSTGRESQL)
     setup = get_setup(cluster)

@@ -55,7 +55,10 @@ def move_home(
 
 
 def _is_cordoned(client: Client, member: ObservedMember) -> bool:
-    """Return whether the node of a member's Pod is unschedulable."""
+    """Return whether the node of a member's Pod is unschedulable.
+
+    The result is False if the member has no Pod, or if its Pod has no node yet. Raises ApiError.
+    """
     name = member.body["spec"].get("nodeName") if member.body else ""
     nodes = client.list("/api/v1/nodes", fields=f"metadata.name={name}") if name else []
     return any(node["spec"].get("unschedulable") for node in nodes)
@@ -64,7 +67,9 @@ def _is_cordoned(client: Client, member: ObservedMember) -> bool:
 def move_all_home(module: Module) -> bool:
     """Move the primary of each PostgreSQL to its home, even if a person's switchover has moved it away.
 
-    Returns whether anything has changed. A primary that cannot move works where it is, so a failure is only a warning.
+    The note of such a switchover is removed from the Cluster. A database without a home is skipped. Returns whether
+    anything has changed, or would change in check mode. A primary that cannot move works where it is, so a failure is
+    only a warning.
     """
     control = module.client()
     is_changed = False

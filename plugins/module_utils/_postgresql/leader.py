@@ -29,7 +29,7 @@ class Switchover(LeaderMove):
         """Ask the members for their state, and return a candidate for each, in the order of preference.
 
         Members that have not caught up come late, so that they are only chosen if no other can lead. Members in marked
-        clusters come last.
+        clusters come last. A member that does not respond is a candidate too, with that as its ``problem``.
         """
         reports = read_reports(self.clients, self.database)
         leaders = {each.leader for each in reports.values()}
@@ -67,7 +67,8 @@ class Switchover(LeaderMove):
         """Send the request for a switchover to the primary, and repeat it briefly if Patroni sees no candidate.
 
         Patroni learns from the coordinator that a member has started, which takes a round of its loop. It stops nothing
-        when it refuses for that reason.
+        when it refuses for that reason. Raises ApiError if Patroni refuses for another reason, or still refuses after
+        six seconds.
         """
         client = self.clients[leader.context]
         deadline = time.monotonic() + _NEWS_SECONDS
@@ -112,7 +113,10 @@ class Switchover(LeaderMove):
         self._await_or_refuse(leader, find_missing)
 
     def _await_position(self, leader: Candidate) -> int:
-        """Return how far the primary has written its WAL, in bytes, or raise ApiError if it does not say so in time."""
+        """Wait until the primary says how far it has written its WAL, and return that position in bytes.
+
+        Raises ApiError after a minute.
+        """
         lsn = 0
 
         def find_missing() -> list[str]:
@@ -146,7 +150,8 @@ class Switchover(LeaderMove):
     def _take_back(self) -> None:
         """Cancel a pending switchover through the guard of any member that responds.
 
-        Otherwise Patroni would carry the switchover out later, when nobody expects it.
+        Otherwise Patroni would carry the switchover out later, when nobody expects it. No error is raised if no guard
+        takes the request.
         """
         for pod in read_reports(self.clients, self.database):
             with suppress(ApiError):

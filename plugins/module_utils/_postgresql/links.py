@@ -48,7 +48,8 @@ def connect_members(module: Module, clients: Mapping[str, Client], cluster: Mapp
 def read_links(control: Client, operator_namespace: str) -> dict[str, list[Link]]:
     """Return the links of each PostgreSQL that uses load balancers, by ``namespace/name``.
 
-    The setups are taken from the record of setups, because a tenant can write anything into a Cluster. Raises ApiError.
+    The setups are taken from the record of setups, because a tenant can write anything into a Cluster. A database whose
+    Cluster is gone is left out. Raises ApiError.
     """
     setups = {key: each for key, each in read_setups(control, operator_namespace).items() if each.has_balancers}
     clusters = {key: control.get(cluster_path(*key.split("/"))) for key in setups}

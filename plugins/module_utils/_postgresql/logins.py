@@ -90,7 +90,9 @@ class LoginSecrets:
         """Write the Secrets of this user in each data plane, and create the namespaces that are missing.
 
         ``is_ready`` says whether the user's SQL database may be used. If not, only the Secrets that already lead to
-        that database are updated.
+        that database are updated. Nothing is written for a login without namespaces or without a SQL database, or in
+        check mode. An immutable Secret that differs is deleted and created again, with a warning. What fails for one
+        Secret is added to ``failures``.
         """
         if not login.namespaces:
             return
@@ -108,7 +110,8 @@ class LoginSecrets:
     def delete_obsolete(self, logins: Logins) -> None:
         """Delete the Secrets of these users in the namespaces that they no longer have.
 
-        Raises ApiError if the Secrets cannot be listed.
+        The Secrets of a user stay if ``logins`` lacks that user, or does not know its namespaces. A deletion that fails
+        is added to ``failures``. Raises ApiError if the Secrets cannot be listed.
         """
         for client in self.clients.values():
             for body in list_logins(client, self.database.key):

@@ -31,7 +31,7 @@ def read_members(clients: Mapping[str, Client], database: Database) -> Members:
     """Read the Pod, the volume claim and the state of all members at the same time, and return them.
 
     ``clients`` are those of the clusters that are not marked, and the other members are left out. A cluster that does
-    not respond raises no error, but gets a line in ``unreachable``.
+    not respond raises no error, but gets a line in ``unreachable``. Its member then looks like one without a Pod.
     """
     pods = [pod for pod in database.pods if database.get_context(pod) in clients]
     found, errors = query_all(pods, lambda pod: _read(clients[database.get_context(pod)], database, pod), _SECONDS)
@@ -43,7 +43,7 @@ def read_members(clients: Mapping[str, Client], database: Database) -> Members:
 def read_cluster_uids(module: Module, database: Database) -> dict[str, str]:
     """Return the identity of each context with a member, from the control plane's record of contexts.
 
-    Raises ApiError.
+    The result is by context, and leaves out a context that the record lacks. No data plane is asked. Raises ApiError.
     """
     record = read_record(module.client(), module.spec.operator_namespace) or {}
     return {context: record[context]["uid"] for context in database.placement if context in record}

@@ -116,8 +116,9 @@ def _make_verifiers(database: Database, passwords: Mapping[str, str]) -> dict[st
 def find_changed_passwords(client: Client, database: Database, verifiers: Mapping[str, str]) -> list[Finding]:
     """Return a finding for ``status`` if one of our roles cannot log in with its password from the Secret.
 
-    There is also a finding if the Secret is missing, or if a change of passwords is unfinished. ``verifiers`` are from
-    the primary, and ``client`` is for the primary's cluster, whose copy of the Secret is used. Raises ApiError.
+    If the Secret is missing, or a change of passwords is unfinished, the finding says that instead. The list has at
+    most one finding. ``verifiers`` are from the primary, and ``client`` is for the primary's cluster, whose copy of the
+    Secret is used. Raises ApiError.
     """
     passwords = decode_secret(client.get(object_path(make_secret(database, {}))))
     if not passwords.keys() >= {*ROLES}:

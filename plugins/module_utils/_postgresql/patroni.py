@@ -71,7 +71,11 @@ def read_member(client: Client, namespace: str, pod: str, timeout: float) -> Mem
 
 
 def describe_member(client: Client, namespace: str, pod: str, timeout: float) -> MemberReport:
-    """Return the report of a member, with the parameters and the roles of its server. Raises ApiError."""
+    """Ask a member for its report with the parameters and the roles of its server, and return it uninterpreted.
+
+    The report is empty if the member prints no valid one. Never print the report, because it has the verifiers of
+    passwords. Raises ApiError.
+    """
     queries = {"server": _SERVER_QUERY, "settings": READ_SETTINGS, "roles": READ_ROLES}
     return _read(client, namespace, pod, timeout, queries)
 
@@ -89,7 +93,7 @@ def inspect_member(client: Client, namespace: str, pod: str, timeout: float) -> 
 def try_ports(client: Client, namespace: str, pod: str) -> list[int]:
     """Let a member try to reach the primary through the proxies of its cluster, and return the ports that fail.
 
-    Raises ApiError.
+    The ports 5432 and 6432 are tried. Both count as failed if the member prints no valid report. Raises ApiError.
     """
     command = _make_command(commands.try_ports, f"{_READ_SECONDS:g}")
     return list_closed_ports(_ask(client, namespace, pod, command, 4 * _READ_SECONDS))
@@ -185,7 +189,7 @@ def tell_guard(client: Client, namespace: str, pod: str, path: str) -> None:
 
 
 def run_sql(client: Client, namespace: str, pod: str, statements: Sequence[str], database: str = "") -> str:
-    """Run statements as the superuser in one session of a member, and return their rows, one in each line.
+    """Run statements as the superuser in one session of a member, and return their rows as text, one in each line.
 
     An empty ``database`` means the SQL database postgres. Never print the result, because it can have secrets. Raises
     ApiError at the first statement that fails.
@@ -203,7 +207,10 @@ def hold(client: Client, namespace: str, pod: str) -> None:
 
 
 def dismiss(client: Client, namespace: str, pod: str) -> None:
-    """Let this member stop without waiting for its turn, if its Pod is being deleted or will be within a minute."""
+    """Let this member stop without waiting for its turn, if its Pod is being deleted or will be within a minute.
+
+    This only creates a file in the member's container, and stops nothing by itself. An ApiError is ignored.
+    """
     with suppress(ApiError):  # a container that does not run does not wait either
         _run(client, namespace, pod, "dismiss PostgreSQL", ["touch", str(DISMISSED)])
 
@@ -239,7 +246,7 @@ def find_own_transactions(client: Client, namespace: str, pod: str, primary: Rep
 
 
 def may_copy(client: Client, namespace: str, pod: str, primary: str) -> bool:
-    """Return whether the primary accepts a connection for replication from this member.
+    """Try from the member ``pod`` to connect to the member ``primary`` for replication, and return whether that works.
 
     Raises ApiError if the member cannot be asked.
     """

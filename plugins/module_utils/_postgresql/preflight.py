@@ -36,9 +36,9 @@ def check_new_database(
 ) -> None:
     """Raise ModuleError with the reasons for which ``site`` would refuse to create this PostgreSQL.
 
-    ``etcd_cluster`` is the Cluster of the coordinator. If it is None, the etcd that the option ``preflight`` describes
-    is checked. If that option allows it, temporary Pods also try the image and the store. A Pod that cannot run only
-    causes a warning, unless its image is the cause.
+    ``etcd_cluster`` is the Cluster of the coordinator. If it is None, the etcd that ``planned`` describes is checked.
+    If ``planned.in_cluster`` is set, temporary Pods also try the image and the store, except in check mode. A Pod that
+    cannot run only causes a warning, unless its image is the cause.
     """
     spec = module.spec
     contexts = Contexts(spec)

@@ -114,7 +114,9 @@ def _delete(
 ) -> None:
     """Delete the user and the keys of one database in its coordinator, and its objects in all clusters.
 
-    Its entry in the record of setups is deleted last, so that the next run continues an interrupted one.
+    The objects include the proxies, the keepers, the copies of the Cluster, the ComponentDefinitions, the passwords and
+    the Secrets of applications. The backups in the store stay. The coordinator is skipped if it no longer exists. The
+    database's entry in the record of setups is deleted last, so that the next run continues an interrupted one.
     """
     namespace = module.spec.operator_namespace
     others = read_setups(control, namespace)
@@ -152,7 +154,11 @@ def _delete(
 def _delete_labelled(
     client: Client, database: Database, kinds: Sequence[tuple[str, str]], labels: Mapping[str, str]
 ) -> None:
-    """Delete the objects with these labels, but no copy that a person has made of a Secret, such as of the CA."""
+    """Delete the objects of these ``kinds`` that have these labels in the namespace of the database.
+
+    Each kind is a pair of an API version and a name. A Secret is only deleted if it has one of our own names, so that a
+    copy that a person has made, such as of the CA, stays.
+    """
     own_secrets = _list_secret_names(database)
     for version, kind in kinds:
         path = collection_path(version, kind, database.namespace)

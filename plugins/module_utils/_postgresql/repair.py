@@ -94,7 +94,8 @@ class Repair(MemberRoll):
     def reset_passwords(self) -> bool:
         """Give each of our roles that cannot log in its password from the Secret, and return whether any was changed.
 
-        Nothing happens in check mode, or if no primary has named its roles.
+        Missing roles are created, and all our roles get their rights again. Check mode only announces the step, and
+        returns False. Nothing happens if no primary has named its roles.
         """
         primary = self.members.primary
         if primary is None or not primary.roles:
@@ -134,8 +135,10 @@ class Repair(MemberRoll):
     def choose_cures(self, named: Sequence[str]) -> None:
         """Watch the members for up to 30 seconds while any does not work, and choose and announce a cure for each.
 
-        ``named`` are the members that may get new volumes. If passwords are wrong, they are reset instead. A member
-        gets only one cure in a run, except that a new copy of the data may follow a new Pod.
+        ``named`` are the members that may get new volumes. If passwords are wrong, they are reset, and no cure is
+        chosen. Except in check mode, the corrections of ``adjust`` are made first. A member gets only one cure in a
+        run, except that a new copy of the data may follow a new Pod. The cures are only remembered here, and
+        ``replace`` applies them. Raises ModuleError if a cure is needed while Patroni is paused.
         """
         if not self.module.check_mode:
             self.observe()  # this starts a member that a killed run has left stopped
@@ -208,7 +211,11 @@ class Repair(MemberRoll):
         return rank_cure(self.members.by_pod[member.pod], self._cures[member.pod][0])
 
     def _cure_members(self, named: Sequence[str]) -> None:
-        """Choose and apply cures in up to three rounds, and then wait until all members work."""
+        """Choose and apply cures in up to three rounds, and then wait until all members work.
+
+        Wrong passwords of our roles are reset before and afterwards. ``named`` are the members that may get new
+        volumes.
+        """
         self.reset_passwords()
         for _round in range(_ROUNDS):
             self.choose_cures(named)
@@ -228,6 +235,9 @@ def repair(module: Module[RepairSpec], database: Database) -> dict[str, Any]:
 
     The result has ``changed``, the ``steps`` that were taken, the members that were ``left_out`` because of a mark, and
     a ``table`` of the members before the repair. Raises ModuleError unless all those members work in the end.
+    ModuleError is also raised, before anything changes, for options that do not fit, and if a member's cluster does not
+    respond. Check mode only lists the steps. A database that stays read-only, or that has unsafe parameters, only
+    causes a warning.
     """
     control = module.client()
     named = module.spec.new_volumes

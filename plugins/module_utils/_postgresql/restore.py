@@ -118,7 +118,8 @@ def choose_source(module: Module[PostgresqlSpec], clients: Mapping[str, Client],
     names an archive, the archive of the origin is taken. If the origin is gone, its name must have only one archive. An
     origin that still runs is first made to archive its latest commits, except in check mode.
 
-    Raises ModuleError if no backup reaches what was asked for.
+    The chosen archive is displayed. This waits up to 90 seconds for the WAL of a running origin. Raises ModuleError if
+    no backup reaches what was asked for.
     """
     request = get_request(module)
     origin = _read_origin(module, request["origin"])
@@ -167,7 +168,7 @@ def _choose_cure(*, has_times: bool, has_archive: bool, is_living: bool) -> str:
 
 
 def _find_primary(clients: Mapping[str, Client], origin: Database) -> Report | None:
-    """Return the report of the origin's primary with the highest timeline, or None if it has no primary.
+    """Return the report of the origin's healthy primary with the highest timeline, or None if none responds.
 
     A primary that is cut off may not know yet that it has been replaced.
     """

@@ -64,13 +64,17 @@ class MemberRoll(Roll):
         return Volumes(self.module, self.control, self.clients, self.database, self.setup.storage)
 
     def find_reason(self, member: ObservedMember) -> str:
-        """Return why a member must be replaced, which is always an empty string unless a subclass overrides this."""
+        """Return an empty string, which means that this member need not be replaced.
+
+        This is only the default. A subclass overrides this method to return why a member must be replaced.
+        """
         return ""
 
     def find_obstacles(self) -> list[str]:
-        """Return why no member can get a new Pod now, which is never the case unless a subclass overrides this.
+        """Return an empty list, which means that nothing keeps a member from getting a new Pod now.
 
-        This is only called while a member has a reason to be replaced.
+        This is only the default. A subclass overrides this method to return a line for each obstacle. The method is
+        only called while a member has a reason to be replaced.
         """
         return []
 
@@ -80,9 +84,10 @@ class MemberRoll(Roll):
         return self.members
 
     def await_primary(self, purpose: str) -> ObservedMember:
-        """Return the primary with its roles and slots, and read it again if it was too busy to name them.
+        """Return the healthy primary once its server has named its roles and slots, and wait up to a minute for that.
 
-        ``purpose`` completes the words "cannot ..." in the ModuleError that is raised after a minute.
+        The last reading in ``members`` is used if it has such a primary. Otherwise the members are read again and
+        again. ``purpose`` completes the words "cannot ..." in the ModuleError that is raised after the minute.
         """
         end = time.monotonic() + _PRIMARY_SECONDS
         while not ((primary := self.members.primary) and primary.roles and primary.pod not in self.members.unanswered):
@@ -99,7 +104,8 @@ class MemberRoll(Roll):
     def observe(self) -> RollView:
         """Read the members, make the corrections that need no new Pod, and return the view for the next step.
 
-        Raises ModuleError if a member must be replaced while Patroni is paused.
+        The corrections are those of ``adjust``, and an ApiError in them is ignored. Raises ModuleError if a member must
+        be replaced while Patroni is paused.
         """
         self.read()
         with suppress(ApiError):  # the view says what is wrong, and the next round tries again
@@ -188,7 +194,8 @@ class MemberRoll(Roll):
         """Restart the members that full volumes have made read-only, once all volumes have room again.
 
         Each member gets a new reserve on its volume, and the primary comes last. That takes no new Pod, so a cluster
-        may be marked. Returns the members that were restarted, or would be in check mode.
+        may be marked. After each restart, ``run`` waits until all members work. Returns the names of the members that
+        were restarted, or would be in check mode. Raises ApiError and ModuleError.
         """
         pods = self.members.list_writable()
         namespace = self.database.namespace
@@ -237,7 +244,9 @@ class SetupRoll(MemberRoll):
     def find_reason(self, member: ObservedMember) -> str:
         """Return why a member needs a new Pod for this setup, or an empty string if it needs none.
 
-        Check mode also predicts the restarts for parameters that the member has not got yet.
+        The reasons are a Pod of another ComponentDefinition, parameters that wait for a restart, and a Pod in
+        ``retried`` whose server does not run. Check mode also predicts the restarts for parameters that the member has
+        not got yet.
         """
         reason = find_reason(member, self.members, self.setup, self.database.definition)
         if self.module.check_mode:
@@ -245,7 +254,11 @@ class SetupRoll(MemberRoll):
         return reason or ("it does not run" if member.is_down and member.uid in self.retried else "")
 
     def find_obstacles(self) -> list[str]:
-        """Return a line unless the operator's InstanceSet already makes Pods from the new ComponentDefinition."""
+        """Return a list with one obstacle until the InstanceSet makes Pods from the new ComponentDefinition.
+
+        The list is empty once the operator has updated the InstanceSet. If the InstanceSet cannot be read, that error
+        is the obstacle.
+        """
         try:
             workload = self.control.get(get_owner_path(self.database, "InstanceSet"))
         except ApiError as problem:
@@ -254,10 +267,11 @@ class SetupRoll(MemberRoll):
         return [] if is_known else ["the operator has not processed the new definition"]
 
     def observe(self) -> RollView:
-        """Return the view for the next step, in which a member that has not read its parameters is a problem.
+        """Read and correct the members as ``MemberRoll.observe`` does, and return the view for the next step.
 
-        So no member that works is replaced before all have read the parameters, or the order could be wrong. That does
-        not hold while the parameters wait for Pods with more memory.
+        In this view, a member that has not read its parameters is a problem. So no member that works is replaced before
+        all have read the parameters, or the order could be wrong. That does not hold while the parameters wait for Pods
+        with more memory.
         """
         view = super().observe()
         if must_delay_parameters(self.members, self.setup):
@@ -295,8 +309,9 @@ class SetupRoll(MemberRoll):
     def apply_settings(self) -> None:
         """Replace Patroni's dynamic configuration with that of the setup, if the two differ.
 
-        The request goes to one member, and reaches all others through the coordinator. The first difference is kept in
-        ``patches``, also in check mode. Nothing happens if no member reaches the coordinator. Raises ApiError.
+        The keys ``pause`` and ``slots`` stay as they are, and check mode sends nothing. The request goes to one member,
+        and reaches all others through the coordinator. The first difference is kept in ``patches``, also in check mode.
+        Nothing happens if no member reaches the coordinator. Raises ApiError.
         """
         report = next((each for each in self.members.reports.values() if each.settings), None)
         if report and (patch := make_patch(report.settings, self.setup.settings)):
@@ -322,7 +337,10 @@ class SetupRoll(MemberRoll):
         self.replaced.append(member.pod)
 
     def require_parameters(self) -> None:
-        """Raise ModuleError if a parameter is overridden in a member, or if no member reaches the coordinator."""
+        """Raise ModuleError if a parameter is overridden in a member, or if no member reaches the coordinator.
+
+        The members are taken as they were last read, and one whose server has not answered is skipped.
+        """
         if not any(each.settings for each in self.members.reports.values()):
             raise ModuleError(
                 f"{self.database.key}: cannot compare its parameters: no member reaches {self.setup.etcd}. Run status, "

@@ -60,8 +60,8 @@ def _list_copies(database: Database) -> list[Copy]:
 def change_passwords(roll: SetupRoll, open_coordinator: OpenCoordinator) -> bool:
     """Give our own accounts the new passwords that the module's options set or ask to generate.
 
-    An unfinished earlier change is finished too. Returns whether there was anything to change. ``open_coordinator``
-    opens the coordinator. Raises ApiError and ModuleError.
+    An unfinished earlier change is finished too. Check mode only displays the accounts. Returns whether there was
+    anything to change. ``open_coordinator`` opens the coordinator. Raises ApiError and ModuleError.
     """
     module = roll.module
     database = roll.database
@@ -87,8 +87,9 @@ def rotate_passwords(
 ) -> None:
     """Finish an earlier change, and give these accounts their new passwords in the clusters of this roll.
 
-    ``is_confirmed`` says whether a replica must have the new passwords before the old ones are dropped. Raises ApiError
-    and ModuleError.
+    ``new`` has the passwords by account. They are set in the Secrets, the primary and the coordinator, and this waits
+    until the Pods use them. This takes the Lease, and must not be called in check mode. ``is_confirmed`` says whether a
+    replica must have the new passwords before the old ones are dropped. Raises ApiError and ModuleError.
     """
     roll.lock()
     change_servers = partial(_change_servers, roll, open_coordinator, is_confirmed=is_confirmed)
@@ -101,7 +102,8 @@ def _finish(
 ) -> Mapping[str, str]:
     """Take a change of passwords through its remaining steps, and return the final content of the Secret.
 
-    Each step writes the Secret, and waits until the Pods use it.
+    Each step writes the Secret, and waits until the Pods use it. At the step OFFERED, ``change_servers`` then gets the
+    new passwords by account. Without an unfinished change, the Secret is still written and awaited once.
     """
     while True:
         _write(roll.control, roll.clients, roll.database, passwords)
@@ -164,7 +166,9 @@ def update_returned(module: Module[FailoverSpec], returned: Sequence[Client]) ->
 def _update_store(module: Module, clients: Mapping[str, Client], database: Database) -> bool:
     """Copy the settings of the store from the control plane to these clusters, and return whether any differed.
 
-    Without them, a member would write the WAL to a bucket that was left, or be refused by the store.
+    Without them, a member would write the WAL to a bucket that was left, or be refused by the store. The result is
+    False if the control plane has no such settings. Clusters without a member are skipped, and check mode writes
+    nothing.
     """
     name = places.STORE_SETTINGS.name
     files = decode_secret(module.client().get(object_path(make_store_secret(database, ""))))
@@ -181,7 +185,11 @@ def _update_store(module: Module, clients: Mapping[str, Client], database: Datab
 
 
 def _update_database(module: Module[FailoverSpec], clients: Mapping[str, Client], cluster: Mapping[str, Any]) -> bool:
-    """Copy the passwords and logins of one database to these clusters, and return whether any differed."""
+    """Copy the passwords and logins of one database to these clusters, and return whether any differed.
+
+    The Secrets of applications are updated too, and this waits until the Pods use the passwords. Check mode writes
+    nothing. What the control plane lacks is skipped.
+    """
     control = module.client()
     database = parse_database(cluster, POSTGRESQL)
     passwords = decode_secret(control.get(object_path(make_secret(database, {}))))

@@ -98,7 +98,8 @@ class Users:
         """Create, change and drop the users, SQL databases, rights, extensions and slots, as the inventory asks.
 
         Returns the absent users that the server no longer has. What fails is added to ``failures``. A Secret is written
-        as soon as its login works, whatever fails afterwards.
+        as soon as its login works, whatever fails afterwards. The SQL database postgres can get the extension
+        pg_stat_statements without an entry.
         """
         catalog = self._reopen_databases(catalog)
         declared = select(self.databases)
@@ -152,7 +153,10 @@ class Users:
     def _choose_logins(self, recorded: Logins, catalog: Catalog) -> dict[str, Login]:
         """Return the logins to record, with the password, namespaces and planned SQL database of each user.
 
-        A user that was made with SQL keeps its password, unless a Secret needs a known one.
+        The result is by user, and also has the recorded users that the inventory no longer has as present. Passwords
+        are generated where needed. A user that was made with SQL keeps its password and gets no login, unless a Secret
+        needs a known password or a new one is asked for. The choice of each SQL database is reported with
+        ``_report_database``.
         """
         chosen = dict(recorded)
         for name, user in select(self.users).items():
@@ -171,7 +175,8 @@ class Users:
     def _report_database(self, user: Entry, database: str, recorded: str) -> None:
         """Announce a new SQL database in a user's Secrets, or report that the choice is unclear or looks outdated.
 
-        This is said in words because ``--diff`` hides all values of a Secret.
+        An unclear choice is added to ``failures``, and an outdated one causes a warning. Nothing happens for a user
+        without ``secret_namespaces``. This is said in words because ``--diff`` hides all values of a Secret.
         """
         if not user["secret_namespaces"]:
             return
@@ -192,7 +197,9 @@ class Users:
     def _update_users(self, catalog: Catalog, logins: Logins, unready: Collection[str]) -> list[str]:
         """Create and change the users, write their Secrets, and return the users whose logins work.
 
-        ``unready`` are the SQL databases to which no new Secret may lead yet.
+        ``unready`` are the SQL databases to which no new Secret may lead yet. What fails is added to ``failures``. A
+        user without an entry in ``logins`` is never in the result. The Secrets of the other users in ``logins``, which
+        have left the inventory, are written too.
         """
         declared = select(self.users)
         working = []
@@ -223,7 +230,10 @@ class Users:
         return roles.make_unlock_risk(database.key, user["name"], catalog, pods) if pods else None
 
     def _is_locked_out(self, user: str, pod: str) -> bool:
-        """Return whether a member confirms that this user cannot log in to it, and has no session there."""
+        """Return whether a member confirms that this user cannot log in to it, and has no session there.
+
+        The result is False if the member cannot be asked, or if its cluster is marked.
+        """
         database = self.roll.database
         client = self.roll.clients.get(database.get_context(pod))
         if client is None:  # its cluster is marked
@@ -241,7 +251,11 @@ class Users:
         return not problem
 
     def _prepare_database(self, entry: Entry, catalog: Catalog) -> bool:
-        """Create and open a SQL database as far as needed, give it to its owner, and return whether that has worked."""
+        """Create and open a SQL database as far as needed, give it to its owner, and return whether that has worked.
+
+        This also sets the limit of connections. Before an owner or other users get the SQL database, its untrusted
+        extensions are created, if only superusers can have objects there. What fails is added to ``failures``.
+        """
         is_new = entry["name"] not in catalog.databases
         if is_new and not (self._check_template(entry) and self._run([roles.plan_creation(entry)])):
             return False
@@ -273,7 +287,10 @@ class Users:
         return self._accepts_copy(entry, catalog)
 
     def _accepts_copy(self, entry: Entry, catalog: Catalog) -> bool:
-        """Return whether this new database has no code of other teams, or a person has accepted that."""
+        """Return whether this new database has no code of other teams, or a person has accepted that.
+
+        If the risk is not accepted, it is added to ``failures``.
+        """
         risk = contents.find_template_risk(self._make_declared(entry, catalog))
         if risk and select_blocking([risk], self.roll.module.spec.accept):
             self.failures.append(str(risk))
@@ -297,7 +314,9 @@ class Users:
         """Update who may connect to one SQL database, and shield the sessions of postgres from its settings.
 
         ``is_refused`` says that the entry of the database has failed. Its rights then stay as they are, because another
-        team may have made a database under that name.
+        team may have made a database under that name. A step that fails is added to ``failures``, but only causes a
+        warning for a SQL database that is neither declared, nor postgres or template1. A SQL database that an
+        interrupted drop has made invalid is skipped.
         """
         if catalog.databases[name]["datconnlimit"] == INVALID_DATABASE:
             return
@@ -309,7 +328,11 @@ class Users:
                 (self.failures.append if is_declared else self.roll.module.warn)(failure)
 
     def _update_extensions(self, database: Declared) -> None:
-        """Create and drop the extensions of one SQL database, as its entry says."""
+        """Create and drop the extensions of one SQL database, as its entry says.
+
+        The SQL database postgres can get pg_stat_statements although its entry does not name that extension. A step
+        that fails is added to ``failures``, and the other steps still run.
+        """
         if not (found := self._read_contents(database)):
             return
         steps = [*contents.plan_trusted_extensions(database, found)]
@@ -386,7 +409,8 @@ class Users:
         """Give Patroni the replication slots of the inventory, and wait until all members have them.
 
         Slots of the SQL databases in ``failed`` are skipped. Those databases may not exist, and Patroni could not
-        create a slot there.
+        create a slot there. Slots whose state is absent are dropped. A slot that would get another SQL database or
+        plugin stays as it is, and is added to ``failures``. Check mode only announces the changes.
         """
         roll = self.roll
         requested = []
@@ -414,6 +438,7 @@ class Users:
         roll = self.roll
 
         def find_missing() -> list[str]:
+            """Try to drop the absent slots, and return a line for each thing that is still awaited."""
             lines = roll.members.find_problems()
             lines += [f"{pod} does not say which slots it has" for pod in roll.members.unanswered]
             for pod, report in roll.members.reports.items():
@@ -463,7 +488,11 @@ class Users:
             self.lines.append(line)
 
     def _run(self, steps: Iterable[Step]) -> bool:
-        """Run these steps until one fails, note that failure, and return whether all have worked."""
+        """Run these steps until one fails, add that failure to ``failures``, and return whether all have worked.
+
+        A step whose risk is not accepted counts as failed. Check mode only announces the steps. The result is True if
+        there are no steps.
+        """
         for step in steps:
             if failure := self._try(step):
                 self.failures.append(failure)
@@ -471,7 +500,11 @@ class Users:
         return True
 
     def _try(self, step: Step) -> str:
-        """Run this step, and return why it has failed, or an empty string."""
+        """Announce and run this step, and return why it has failed, or an empty string if it has worked.
+
+        A step whose risk is not accepted does not run, and the text of the risk is returned. Check mode only announces
+        the step. Nothing is added to ``failures``.
+        """
         module = self.roll.module
         if step.risk and select_blocking([step.risk], module.spec.accept):
             return str(step.risk)

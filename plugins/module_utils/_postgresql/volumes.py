@@ -58,6 +58,7 @@ def stopped(roll: MemberRoll, pods: Collection[str]) -> Iterator[None]:
     namespace = roll.database.namespace
 
     def find_running() -> list[str]:
+        """Tell the members that still run to stop, and return a line for each, and for each unreachable cluster."""
         members = roll.read()
         running = [pod for pod in pods if not is_stopped(members, pod)]
         for pod in running:
@@ -95,7 +96,9 @@ def without_own_commits(roll: MemberRoll, pod: str) -> Iterator[None]:
 def _require_shared_history(roll: MemberRoll, pod: str) -> None:
     """Raise ModuleError if this member has transactions that the primary lacks, unless a person has given them up.
 
-    By the rules of the election, none of them was acknowledged. This does not rely on that.
+    By the rules of the election, none of them was acknowledged. This does not rely on that. A WAL that cannot be read
+    counts as having such transactions. Nothing is checked if there is no primary, or if the member has no running
+    container in which its server is kept stopped.
     """
     member = roll.members.by_pod[pod]
     primary = roll.members.primary
@@ -159,7 +162,8 @@ class Growth:
 def plan_growth(clients: Mapping[str, Client], database: Database, members: Members, size: str) -> Growth:
     """Return the members whose volumes are smaller than ``size``, and which of those can grow in place.
 
-    A volume can grow if its StorageClass allows that, and its claim is bound and not being deleted. Raises ApiError.
+    A volume can grow if its StorageClass allows that, and its claim is bound and not being deleted. A member without a
+    claim is left out. Raises ApiError.
     """
     growth = Growth([], [])
     for pod, member in members.by_pod.items():
@@ -185,7 +189,8 @@ def _make_request(size: str) -> dict[str, Any]:
 def check_growth(clients: Mapping[str, Client], database: Database, pods: Collection[str], size: str) -> list[Finding]:
     """Return a refusal for each of these members whose cluster would not let its claim grow to ``size``.
 
-    Each cluster is asked with a dry run, because the size cannot be taken back once the first claim has grown.
+    Each cluster is asked with a dry run, because the size cannot be taken back once the first claim has grown. Any
+    ApiError becomes a refusal, even that of a cluster that does not respond.
     """
     findings = list[Finding]()
     for pod in pods:
@@ -219,7 +224,7 @@ def check_claims(clients: Mapping[str, Client], database: Database, setup: Setup
 def require_claim(module: Module, client: Client, database: Database, setup: Setup) -> None:
     """Raise ModuleError unless a temporary Pod in this cluster gets a volume of the size in the setup.
 
-    The volume is given back at once.
+    The volume is given back at once, and this waits until a retained volume is free for other claims again.
     """
     volumes = {"volumes": [make_temporary_volume("tmp", setup)]}
     probe = ProbePod(database.namespace, setup.image, ["true"], {}, make_probe_settings(setup) | volumes)

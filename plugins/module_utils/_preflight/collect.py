@@ -72,7 +72,13 @@ def query_context(config: ClientConfig, questions: ContextQuestions) -> ContextF
 
 
 def _query_cluster(config: ClientConfig, questions: ContextQuestions) -> ContextFacts:
-    """Read the facts of the cluster that a context leads to, or return only ``error`` if it cannot be reached."""
+    """Read the facts of the cluster that a context leads to, and return them as ContextFacts.
+
+    If the context is unusable, has no valid credential or does not answer the first requests, the result has only
+    ``error``. A later failure raises ApiError, and an invalid record raises ModuleError. If the credential may not read
+    the identity, ``uid`` is "" and most facts are missing. A short-lived token is requested if the user manages the
+    operator's ServiceAccount.
+    """
     try:
         client = Client(config)
     except ApiError as problem:
@@ -101,7 +107,11 @@ def _query_cluster(config: ClientConfig, questions: ContextQuestions) -> Context
 
 
 def _unless_forbidden(read: Callable[[], dict[str, Any]], forbidden: list[str]) -> dict[str, Any]:
-    """Return the result of ``read``, or add the missing permission to ``forbidden`` and return no facts."""
+    """Return the result of ``read``, or add the missing permission to ``forbidden`` and return no facts.
+
+    Only after HTTP 403 for a known user is a text such as ``get namespaces kube-system`` added, and an empty dictionary
+    returned. Any other ApiError is raised.
+    """
     try:
         return read()
     except ApiError as problem:
@@ -142,10 +152,11 @@ def _query_operator_account(client: Client, scope: FactScope, account: str) -> d
 
 
 def find_crd_problems(source: str, facts: Mapping[str, ContextFacts]) -> list[dict[str, str]]:
-    """Return a problem for ``check_tools`` if the CRDs cannot be read from a file, directory or URL.
+    """Return a list with one problem for ``check_tools`` if the CRDs cannot be read, and otherwise an empty list.
 
-    The CRDs are only parsed or downloaded if the control plane has responded and does not have this version of them
-    yet. A problem has ``kind``, ``what`` and ``message``.
+    ``source`` is a file, a directory or a URL. The CRDs are only parsed or downloaded if ``source`` is not empty, and
+    if the control plane has responded and does not have this version of them yet. A problem has ``kind``, ``what`` and
+    ``message``.
     """
     applied = [context_facts["crd_version"] for context_facts in facts.values() if "crd_version" in context_facts]
     try:
@@ -159,7 +170,8 @@ def find_crd_problems(source: str, facts: Mapping[str, ContextFacts]) -> list[di
 def render_all_charts(spec: PreflightSpec) -> dict[str, RenderedCharts]:
     """Render the charts in the options of preflight with helm, and return them under ``control`` and ``data``.
 
-    ``data`` is only there if a context has address pools, and so has load balancers to configure.
+    ``data`` is only there if a context has address pools, and so has load balancers to configure. Each value is a
+    RenderedCharts. A failure of helm is not raised, but listed in its ``problems``.
     """
     namespaces = {"control": spec.operator_namespace}
     if any(context.pools for context in spec.contexts):
@@ -291,7 +303,7 @@ def _has_load_balancers(context: ContextSpec, spec: PreflightSpec) -> bool:
 
 
 def _get_mesh_permissions(context: ContextSpec, spec: PreflightSpec) -> list[Permission]:
-    """Return the permissions that a context needs for the mesh, or none if it is not part of the mesh."""
+    """Return the permissions that a context needs for the mesh, or an empty list if it is not part of the mesh."""
     if not make_mesh_config(context).id:
         return []
     return get_mesh_permissions(NAMESPACE, manage=is_managed(context), with_job=spec.mesh_certificates == CERTGEN)

@@ -106,7 +106,11 @@ def read_data_plane(client: Client, scope: FactScope) -> dict[str, Any]:
 
 
 def _read_pods(client: Client, scope: FactScope) -> dict[str, Any]:
-    """Read whether a data plane accepts the Pods of the databases, and has their pull Secrets and PriorityClass."""
+    """Read whether a data plane accepts the Pods of the databases, and has their pull Secrets and PriorityClass.
+
+    The result has ``pods`` (what the dry runs of ``read_member_pods`` return for each database), ``missing_secrets``,
+    ``missing_priority_class`` and ``assigned_namespaces``, in which OpenShift would choose the user IDs.
+    """
     namespaces = [scope.namespace, *(database.namespace for database in scope.databases)]
     return {
         "pods": [read_member_pods(client, each, scope.member_image, scope.pod_settings) for each in scope.databases],
@@ -159,7 +163,11 @@ def read_control_plane(client: Client, scope: FactScope) -> dict[str, Any]:
 
 
 def _read_parts(parts: Mapping[str, Callable[[], dict[str, Any]]]) -> dict[str, Any]:
-    """Call each function, merge the facts that they return, and list in ``unseen`` the parts that are forbidden."""
+    """Call each function, merge the facts that they return, and list in ``unseen`` the parts that are forbidden.
+
+    ``parts`` maps the name of each part to its function. ``unseen`` is a key of the result, and has the names of the
+    parts that got HTTP 403. Any other ApiError is raised.
+    """
     facts: dict[str, Any] = {"unseen": []}
     for name, read_part in parts.items():
         try:
@@ -172,7 +180,11 @@ def _read_parts(parts: Mapping[str, Callable[[], dict[str, Any]]]) -> dict[str, 
 
 
 def _read_namespaces(client: Client, scope: FactScope) -> dict[str, Any]:
-    """Read the phases of the namespaces of a data plane, and the UID of the control plane that it belongs to."""
+    """Read the phases of the namespaces of a data plane, and the UID of the control plane that it belongs to.
+
+    The result has ``namespaces``, the phase of each existing namespace of the operator and the databases by name, and
+    ``named_control_plane``, which is "" if the data plane names none.
+    """
     namespace = client.get(f"/api/v1/namespaces/{scope.namespace}")
     phases = _read_namespace_phases(client, scope, {scope.namespace: namespace})
     return {"named_control_plane": get_control_plane_uid(namespace), "namespaces": phases}
@@ -201,7 +213,11 @@ def _read_releases(client: Client, namespace: str) -> list[dict[str, Any]]:
 
 
 def _read_operator(client: Client, scope: FactScope) -> dict[str, Any]:
-    """Read the marks, the settings of the operator's Pods, and whether the control plane accepts such Pods."""
+    """Read the marks, the settings of the operator's Pods, and whether the control plane accepts such Pods.
+
+    The result has the keys of ``read_mark_state``, ``operator_pod`` with the settings, and ``pods``, a list with the
+    one result of ``read_operator_pods``.
+    """
     deployments = list_operator_deployments(client, scope.namespace, scope.release)
     return {
         **read_mark_state(client, scope.namespace, deployments),
@@ -211,7 +227,10 @@ def _read_operator(client: Client, scope: FactScope) -> dict[str, Any]:
 
 
 def _read_credentials(secret: Mapping[str, Any] | None) -> dict[str, Any]:
-    """Return the lifetimes of the ``tokens`` and the text of the ``kubeconfig`` in the operator's Secret."""
+    """Return the lifetimes of the ``tokens`` and the text of the ``kubeconfig`` in the operator's Secret.
+
+    ``tokens`` maps each context to ``left`` and ``lifetime`` in seconds. Both values are empty if ``secret`` is None.
+    """
     values = decode_secret(secret)
     return {"tokens": get_token_lifetimes(values), "kubeconfig": values.get("kubeconfig", "")}
 
@@ -258,7 +277,10 @@ def _read_cluster(client: Client, database: PlannedDatabase) -> dict[str, Any] |
 
 
 def _list_labelled_objects(client: Client, database: PlannedDatabase) -> list[str]:
-    """List the Pods, PersistentVolumeClaims and Services with the labels of a database, such as ``Pod etcd-0``."""
+    """List the Pods, PersistentVolumeClaims and Services with the labels of a database, such as ``Pod etcd-0``.
+
+    Each entry is a text of ``Pod``, ``claim`` or ``Service`` and the name of the object.
+    """
     labels = f"app.kubernetes.io/managed-by=kubeblocks,app.kubernetes.io/instance={database.name}"
     root = f"/api/v1/namespaces/{database.namespace}"
     return [
@@ -277,9 +299,10 @@ def _read_crds(client: Client, scope: FactScope) -> dict[str, str]:
 
 
 def _read_foreign_crds(client: Client, scope: FactScope) -> dict[str, Any]:
-    """Return KubeBlocks' CRDs in a data plane as ``crds``, unless the only one is our own CRD for stubs.
+    """Read KubeBlocks' CRDs in a data plane, and return the result of ``_read_crds`` under the key ``crds``.
 
-    In that case the result also has ``line``, because only the CRD for stubs shows the release series of a data plane.
+    If the only one is our own CRD for stubs, ``crds`` is empty, and the result also has the name of the release series
+    as ``line``, because only the CRD for stubs shows the release series of a data plane.
     """
     crds = _read_crds(client, scope)
     if [*crds] == [CRD["metadata"]["name"]] and has_own_crd(client):
@@ -298,7 +321,12 @@ def _hash(value: Any) -> str:
 
 
 def _read_storage(client: Client) -> dict[str, Any]:
-    """Read the StorageClasses with their provisioners and storage systems, and the CSI drivers of a cluster."""
+    """Read the StorageClasses with their provisioners and storage systems, and the CSI drivers of a cluster.
+
+    The result has sorted lists of names in ``storage_classes``, ``copied_classes`` (those that this collection has
+    created), ``default_classes`` and ``drivers``. ``provisioners`` maps each StorageClass to its provisioner, and
+    ``backends`` lists the texts of ``get_storage_backend`` that are not empty.
+    """
     classes = client.list("/apis/storage.k8s.io/v1/storageclasses")
     drivers = client.list("/apis/storage.k8s.io/v1/csidrivers", metadata_only=True)
     defaults = [
@@ -339,7 +367,12 @@ def _is_cluster_independent(key: str, value: str) -> bool:
 
 
 def _read_nodes(client: Client) -> dict[str, Any]:
-    """Read the Nodes of a cluster, and summarize their networks, providers, machines, zones and capacity."""
+    """Read the Nodes of a cluster, and summarize their networks, providers, machines, zones and capacity.
+
+    ``pod_networks``, ``node_addresses``, ``primary_addresses``, ``providers``, ``boot_ids``, ``machine_ids`` and
+    ``zones`` in the result are sorted lists of distinct texts. ``ready_nodes`` is a count, and ``nodes`` has the
+    ``labels``, ``taints`` and ``allocatable`` of each Node.
+    """
     nodes = client.list("/api/v1/nodes")
     infos = [node["status"]["nodeInfo"] for node in nodes]
     return {
@@ -381,8 +414,9 @@ def _get_first(values: Mapping[str, str] | None, names: Sequence[str]) -> str:
 def _read_load_balancers(client: Client) -> dict[str, Any]:
     """Read what already serves load balancers in a cluster, and so could conflict with our MetalLB.
 
-    The result has Cilium's own address pools, other controllers, the namespaces of a MetalLB that this collection did
-    not install, and whether kube-proxy leaves the addresses of Services to MetalLB.
+    The result has lists of names in ``cilium_pools`` (Cilium's own address pools), ``other_load_balancers`` (other
+    controllers) and ``metallb_namespaces`` (where a MetalLB runs that this collection did not install). ``strict_arp``
+    says whether kube-proxy leaves the addresses of Services to MetalLB.
     """
     paths = [f"/apis/cilium.io/{version}/ciliumloadbalancerippools" for version in ("v2", "v2alpha1")]
     pools = [pool for path in paths for pool in client.list(path, metadata_only=True)]
@@ -409,7 +443,8 @@ def _read_load_balancers(client: Client) -> dict[str, Any]:
 def _serves_load_balancers(client: Client, pod: Mapping[str, Any]) -> bool:
     """Return whether the Pod of a known load balancer controller serves Services.
 
-    Only kube-vip may not, because it can also serve the address of the API server alone.
+    The result is True for every controller but kube-vip, which can also serve the address of the API server alone. A
+    Pod of kube-vip is read from the cluster, and counts if it has ``svc_enable=true`` or is kube-vip's cloud provider.
     """
     if not _get_name(pod).startswith("kube-vip") or "cloud-provider" in _get_name(pod):
         return True

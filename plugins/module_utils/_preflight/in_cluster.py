@@ -114,7 +114,8 @@ def query_from_inside(
 def _find_obstacle(facts: ContextFacts) -> str:
     """Return why no Pod in a cluster can be queried, or "" if one can.
 
-    In a cluster that has no network plugin yet, no node is Ready.
+    The obstacles are any permission that the credential lacks, no nodes, and no Ready node. In a cluster that has no
+    network plugin yet, no node is Ready.
     """
     if facts["denied"]:
         return _MISSING_PERMISSIONS
@@ -140,7 +141,11 @@ def _make_settings(
 
 
 def _make_failure(image: str, message: str, kind: str = "no_answer") -> dict[str, Any]:
-    """Return the result for a context from which no answer has come, with the ``problem`` to report."""
+    """Return the result for a context from which no answer has come, with the ``problem`` to report.
+
+    The result has ``method`` (always ``no_answer``), ``reason``, and ``problem`` with ``kind``, ``image`` and
+    ``message``.
+    """
     return {"method": "no_answer", "reason": message, "problem": {"kind": kind, "image": image, "message": message}}
 
 
@@ -150,7 +155,8 @@ def _query_control_plane(
     """Run a probe in the control plane that tries to reach the API server of each data plane.
 
     ``endpoints`` maps each context to its ``server`` and ``ca``. If the probe answers, ``reached`` in the result maps
-    each context to its error, or to "" if it was reached.
+    each context to its error, or to "" if it was reached. Otherwise the result has a ``reason``, as that of
+    ``_run_probe``. Without ``endpoints`` no probe is run, and the ``method`` is ``not_checked``.
     """
     if not endpoints:
         return {"method": "not_checked", "reason": "no data plane responded"}
@@ -169,8 +175,10 @@ def _query_control_plane(
 def _query_data_plane(client: Client, settings: ProbeSettings, servers: Mapping[str, str]) -> dict[str, Any]:
     """Time TCP connections from a Pod of one data plane to the API servers of the other data planes.
 
-    ``servers`` maps their contexts to URLs. If the Pod answers, ``round_trips`` in the result maps each context to the
-    milliseconds of each attempt.
+    ``servers`` maps their contexts to URLs. The test runs in a member of an etcd if one is running, and otherwise in a
+    temporary probe. If the Pod answers, the result has ``method`` (``member`` or ``probe``) and ``round_trips``, which
+    maps each context to the milliseconds of each attempt, or to an empty list if it was not reached. Otherwise the
+    result has a ``reason``, as that of ``_run_probe``.
     """
     environment = make_connect_environment({context: split_server(server) for context, server in servers.items()})
     member = _find_member(client, settings.databases)
@@ -189,7 +197,12 @@ def _query_data_plane(client: Client, settings: ProbeSettings, servers: Mapping[
 
 
 def _run_probe(client: Client, settings: ProbeSettings, probe: ProbePod) -> dict[str, Any]:
-    """Run a probe if that is permitted, and return its answer as ``text``, or else a result with a ``reason``."""
+    """Run a probe if that is permitted, and return its answer as ``text``, or else a result with a ``reason``.
+
+    The result is a dictionary whose ``method`` is ``probe`` with an answer, and ``no_answer`` (with ``problem``) if the
+    Pod gave none. The ``method`` is ``not_checked`` in check mode, or if the permissions in ``denied`` are missing.
+    Raises ApiError.
+    """
     if not settings.may_make_pods:
         return {"method": "not_checked", "reason": "check mode creates no Pods"}
     missing = find_missing_permissions(client, lambda: get_probe_permissions(settings.namespace))

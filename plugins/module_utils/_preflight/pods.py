@@ -121,7 +121,10 @@ def list_missing_secrets(client: Client, namespaces: Iterable[str], names: Seque
 
 
 def find_missing_priority_class(client: Client, name: str) -> str:
-    """Return ``name`` if no PriorityClass has this name, and "" if one has or the credential may not read it."""
+    """Return ``name`` if no PriorityClass has this name, and "" if one has or the credential may not read it.
+
+    An empty ``name`` gives "" without a request.
+    """
     path = f"/apis/scheduling.k8s.io/v1/priorityclasses/{name}"
     return name if name and _unless_forbidden(lambda: client.get(path) is None) else ""
 
@@ -155,7 +158,8 @@ def find_refusal(client: Client, namespace: str, template: Mapping[str, Any]) ->
     """Create a Pod from this template in a dry run, and return why the API server refuses it.
 
     The result is "" if the Pod is accepted, if the namespace does not exist yet, or if the error does not mean that
-    such a Pod can never be created. Raises ApiError if the server does not respond.
+    such a Pod can never be created. If the credential may not create Pods, only the label of the namespace for
+    PodSecurity ``restricted`` is checked. Raises ApiError if the server does not respond.
     """
     metadata = {**template["metadata"], "name": "kubeblocks-multicluster-check"}
     body = {"apiVersion": "v1", "kind": "Pod", "metadata": metadata, "spec": template["spec"]}

@@ -104,7 +104,10 @@ def _read_options(spec: type[Spec]) -> dict[str, Option]:
 
 
 def describe_type(declared: Option) -> dict[str, Any]:
-    """Return the keys ``type``, ``elements`` and ``choices`` that an option has in Ansible's specs."""
+    """Return the keys ``type``, ``elements`` and ``choices`` that an option has in Ansible's specs.
+
+    The result is a dictionary. It only has ``elements`` for a list, and ``choices`` if the option has some.
+    """
     described: dict[str, Any] = {"type": "path" if declared.is_path else _get_type_name(declared.annotation)}
     if described["type"] == "list":
         described["elements"] = _get_type_name(get_args(declared.annotation)[0])
@@ -114,7 +117,10 @@ def describe_type(declared: Option) -> dict[str, Any]:
 
 
 def _get_type_name(annotation: Any) -> str:
-    """Return Ansible's name for the type of an annotation, such as ``list`` for ``list[str]``."""
+    """Return Ansible's name for the type of an annotation, such as ``list`` for ``list[str]``.
+
+    ``Any`` gives ``raw``. A spec class, and any other type that Ansible does not know, gives ``dict``.
+    """
     if annotation is Any:
         return "raw"
     return _TYPE_NAMES.get(get_origin(annotation) or annotation, "dict")
@@ -138,7 +144,11 @@ def make_argument_spec(spec: type[Spec]) -> dict[str, dict[str, Any]]:
 
 
 def make_spec(spec: type[SpecT], params: Mapping[str, Any]) -> SpecT:
-    """Return the typed record for options that Ansible has validated. An option that is missing gets its default."""
+    """Return an instance of the class ``spec`` from ``params``, the options that Ansible has validated.
+
+    An option that is missing or None gets a copy of its default, or None if it has no default. Nested records become
+    instances of their spec classes too. Keys of ``params`` that are no options are ignored.
+    """
     values = {}
     for name, declared in list_options(spec).items():
         value = params.get(name)

@@ -141,7 +141,10 @@ class DatabaseName(Spec):
 
     @staticmethod
     def parse(key: str) -> DatabaseName:
-        """Return the name for a text ``namespace/name``."""
+        """Return the DatabaseName for a text ``namespace/name``, without a component.
+
+        The text is not checked. Without a slash, all of it is the namespace, and the name is empty.
+        """
         namespace, _slash, name = key.partition("/")
         return DatabaseName(namespace=namespace, name=name)
 

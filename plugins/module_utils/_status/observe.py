@@ -79,8 +79,13 @@ class Connections(Contexts):
 def observe(contexts: Connections, spec: StatusSpec) -> StatusObservation:
     """Query all clusters in parallel for the databases that the options name, and for those that belong to them.
 
-    Everything is read a second time if a database cannot write, or if further databases turn up, such as the
-    coordinator of a PostgreSQL. A cluster that does not respond raises no error, and has an ``error`` in its state.
+    The result has the state of each context, and the status of each database with the findings about its links, its
+    keepers and all that its engine checks. With the option ``everything``, the other databases of the control plane are
+    included.
+
+    Everything is read a second time if further databases turn up, such as the coordinator of a PostgreSQL, or else
+    after 3 seconds if a database cannot write. A cluster that does not respond raises no error, and has an ``error`` in
+    its state.
     """
     keys = list(dict.fromkeys([spec.key, *spec.others]))
     found = _observe_once(contexts, spec, keys, _EXEC_SECONDS)
@@ -108,7 +113,11 @@ def _map_parallel(function: Callable[[Item], Result], items: Sequence[Item]) -> 
 
 
 def _observe_once(contexts: Contexts, spec: StatusSpec, keys: Sequence[str], seconds: float) -> StatusObservation:
-    """Query all clusters once for the databases ``keys``. A member must answer within ``seconds``."""
+    """Query all clusters once, and return the state of each context and the status of each database in ``keys``.
+
+    ``keys`` are given as ``namespace/name``, and a member must answer within ``seconds``. A cluster that fails raises
+    no error, and has an ``error`` in its state. The statuses lack the findings that ``_inspect`` adds.
+    """
 
     def query(context: str) -> tuple[ContextState, Mapping[str, Any]]:
         """Return the state of one context, and for each database its Cluster or the samples of its members."""
@@ -154,7 +163,8 @@ def _select(spec: DatabaseSpec, key: str) -> DatabaseName:
 def _make_status(names: DatabaseName, cluster: Mapping[str, Any] | None, found: Sequence[Samples]) -> DatabaseStatus:
     """Return the status of one database from its Cluster and from the samples of its Pods in each data plane.
 
-    The engine is that of the Cluster, or without a Cluster the engine with the most Pods.
+    The engine is that of the Cluster, or without a Cluster the engine with the most Pods. Pods that are not members are
+    left out, and get a warning in ``findings``. The caller must set ``phase``, ``marked`` and ``unreachable``.
     """
     most = max(ENGINES, key=lambda engine: sum(len(each[engine]) for each in found))
     database = choose_database(cluster, names) if cluster else guess_databases(names)[most]
@@ -169,7 +179,8 @@ def _read_members(client: Client, names: DatabaseName, seconds: float) -> Sample
     """Query the Pods of one database in a data plane, and return their samples by the engine that their labels fit.
 
     A member must answer within ``seconds``. The sample of a member of etcd with an error also gets the space on its
-    volume.
+    volume. Each engine is a key, also if it has no Pods. Pods whose names are not valid host names are skipped. Raises
+    ApiError if the Pods cannot be listed.
     """
     namespace = names.namespace
     pods = client.list(f"/api/v1/namespaces/{namespace}/pods", labels=f"app.kubernetes.io/instance={names.name}")
@@ -191,10 +202,12 @@ def _read_members(client: Client, names: DatabaseName, seconds: float) -> Sample
 def _inspect(
     contexts: Contexts, found: StatusObservation, links: Mapping[str, Sequence[Link]], status: DatabaseStatus
 ) -> DatabaseStatus:
-    """Return the status of a database with the findings about its links, its objects, and all that its engine checks.
+    """Return a copy of a database's status with the findings of all further checks, which query the clusters.
 
-    The engine only checks a database that can write. One that cannot gets the expiry times of its certificates from
-    the control plane instead. What the credential may not read is skipped.
+    These cover its links, its home, unfinished changes, its keepers, foreign Services and the copies of its Cluster.
+    Without a Cluster, only the links are checked of these. The engine makes its own checks only for a database that can
+    write. One that cannot gets the expiry times of its certificates from the control plane instead. What the credential
+    may not read is skipped.
     """
     engine = get_engine(status.database.definition)
     responding = {name: contexts.client(name) for name in contexts.data if name not in status.unreachable}
@@ -218,7 +231,11 @@ def _inspect(
 
 
 def _read_operator(client: Client, spec: StatusSpec) -> ContextState:
-    """Return what the control plane knows about the operator, the marks, the tokens, backups and restores."""
+    """Return what the control plane knows about the operator, the marks, the tokens, backups and restores.
+
+    The result has the keys of ContextState that only a control plane has. ``databases`` is empty without the option
+    ``everything``. Raises ApiError, and ModuleError if the record of marks is invalid.
+    """
     namespace = spec.operator_namespace
     deployments = list_operator_deployments(client, namespace, spec.operator_release)
     marks = read_mark_state(client, namespace, deployments)

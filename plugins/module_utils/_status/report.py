@@ -43,7 +43,12 @@ from .rules.findings import (
 def describe(contexts: Contexts, observation: StatusObservation, replicas: int) -> dict[str, Any]:
     """Return the keys ``status_report``, ``overview`` and ``table`` of the result of the module ``status_info``.
 
-    ``replicas`` is the number of members to expect of a database whose Cluster is unknown.
+    ``status_report`` has the ``contexts``, and the lines of ``summary``, ``problems``, ``notes`` and ``failures``.
+    ``overview`` has the overall verdict and all data for the page and the JSON, without secrets. ``table`` is a list of
+    lines to print.
+
+    ``replicas`` is the number of members to expect of a database whose Cluster is unknown. If there are marks, this
+    also queries the clusters for former members.
     """
     states = observation.states
     statuses = observation.statuses
@@ -104,9 +109,11 @@ def _list_errors(states: States, marked: Sequence[str]) -> list[Finding]:
 
 
 def _list_problems(observation: StatusObservation, replicas: int, others: Sequence[Finding]) -> list[Finding]:
-    """Return all that differs from a healthy installation: ``others``, and what the actions say in other words.
+    """Return the findings in ``others``, and further ones for all else that differs from a healthy installation.
 
-    A mark is no problem by itself, so findings that only inform are left out.
+    The further findings are for an operator that is not ready, and for the alarms and the problems of each database's
+    members. Duplicates are dropped. A mark is no problem by itself, so the findings in ``others`` that only inform are
+    left out.
     """
     problems = [each for each in others if each.severity != Severity.INFO]
     for name, state in observation.states.items():
@@ -137,8 +144,9 @@ def _check_operator(contexts: Contexts, control: ContextState) -> list[Finding]:
 def _describe_backups(control: ContextState, statuses: Sequence[DatabaseStatus]) -> dict[str, str]:
     """Return a line about the last backup of each database for which that is known, by ``namespace/name``.
 
-    The members of a PostgreSQL know that themselves. For an etcd, the line is from the record of backups in the control
-    plane.
+    The members of a PostgreSQL know that themselves, and a PostgreSQL that cannot write is left out. For an etcd, the
+    line is from the record of backups in the control plane, or says that no backup is known. An etcd is left out if the
+    control plane does not respond or lacks its Cluster.
     """
     lines = {}
     for status in statuses:

@@ -68,7 +68,9 @@ def remove_databases(remover: Remover, keys: Sequence[str], remaining: Collectio
     """Delete the members, the volumes and all other objects of the named databases in one cluster.
 
     ``keys`` names the databases to delete, and ``remaining`` the known Clusters that stay, both as ``namespace/name``.
-    Objects that the databases of a namespace share are only deleted with the last database.
+    Objects that the databases of a namespace share are only deleted with the last database. The Secrets for
+    applications, in whichever namespace, and the stubs are deleted too. The members stop without waiting for their
+    turns, and this waits until all objects are gone.
     """
     components = [each.name for each in ENGINES]
 
@@ -182,7 +184,7 @@ def remove_access(remover: Remover) -> None:
 
     All tokens of the operator end with its ServiceAccount. This also deletes the stubs, and this collection's other
     objects in the operator's namespace. The ClusterRole for Pods and this collection's StorageClasses are deleted too,
-    unless Pods of other databases still use that role.
+    unless the data plane still has both a Pod and a RoleBinding of KubeBlocks. Check mode always lists them as deleted.
     """
     spec = remover.module.spec
     remover.note(delete_stubs(remover.client, lambda _key: True, dry_run=remover.module.check_mode))
@@ -214,7 +216,12 @@ def _remove_named(remover: Remover, api_version: str, kinds: Sequence[str], name
 
 
 def remove_metallb(remover: Remover) -> None:
-    """Uninstall MetalLB from one cluster, unless it was there before ``site`` or a Service still needs it."""
+    """Uninstall MetalLB from one cluster, unless it was there before ``site`` or a Service still needs it.
+
+    What the Helm release has left in its namespace and this collection's Lease there are deleted too. If MetalLB stays,
+    the reason is displayed. Without that Lease, ``site`` has never installed MetalLB here, and nothing is done or
+    displayed.
+    """
     if read_lease(remover.client, _METALLB) is None:  # site has never installed it here
         return
     services = [
@@ -246,7 +253,9 @@ def remove_namespaces(remover: Remover, names: Sequence[str]) -> None:
     """Delete the namespaces of databases, of MetalLB and of the operator, if ``site`` made them and they are empty.
 
     ``names`` lists the namespaces of databases. The operator's namespace comes last, because its annotation says to
-    which control plane a data plane belongs. If that namespace stays, the annotation is removed.
+    which control plane a data plane belongs. If that namespace stays, the annotation is removed. MetalLB's namespace is
+    skipped if MetalLB was kept. Probe Jobs that a killed run has left are deleted first, and the reason is displayed
+    for each other namespace that stays.
     """
     operator = remover.module.spec.operator_namespace
     metallb = [_METALLB] if "MetalLB" not in remover.kept else []
@@ -277,6 +286,8 @@ def _is_unneeded(remover: Remover, namespace: Body) -> bool:
     """Return whether ``site`` has created a namespace and it is empty now, and otherwise display why it stays.
 
     This waits up to a minute for objects that Kubernetes is still deleting. The result is always False in check mode.
+    The result is also False if an aggregated API is down, because its objects are unknown. A namespace that stays is
+    noted in ``kept``.
     """
     content: list[Body] = []
 
@@ -314,7 +325,10 @@ def _is_unneeded(remover: Remover, namespace: Body) -> bool:
 
 
 def remove_cilium(remover: Remover) -> None:
-    """Uninstall Cilium from one cluster if ``site`` has installed it, and say what is left on the nodes."""
+    """Uninstall Cilium from one cluster if ``site`` has installed it, and say what is left on the nodes.
+
+    This collection's Secrets and its Lease in ``kube-system`` are deleted too.
+    """
     if remover.has_earlier_release("kube-system", "cilium"):
         remover.keep("Cilium", "it was there before")
     elif read_lease(remover.client, "kube-system"):

@@ -65,8 +65,9 @@ def find_clusters(module: Module[UninstallSpec], journal: Journal) -> tuple[Plan
     """Verify which clusters of the inventory belong to this control plane, and return a plan with only those.
 
     Returns the plan, which has no databases yet, and the journal, or an empty journal if the given one belongs to
-    another control plane. The module's option ``contexts`` is replaced, so that each client afterwards only writes to
-    the cluster that was verified.
+    another control plane. Clusters that do not respond are listed in the plan's ``unreachable``. A data plane of which
+    nothing shows that it belongs to this control plane is left out with a warning. The module's option ``contexts`` is
+    replaced, so that each client afterwards only writes to the cluster that was verified.
 
     Raises ModuleError if a context leads to a wrong cluster, if access is denied, or if too few clusters confirm the
     control plane.
@@ -148,7 +149,8 @@ def add_unused_databases(module: Module, plan: Plan) -> Plan:
 
     Such data planes may have proxies and Services of any database, so the plan names all databases, and leaves the
     control plane out. If the control plane does not respond, the plan has no data planes either. Raises ModuleError if
-    the operator still uses one of the clusters, or if one has Pods or volumes of members.
+    the operator still uses one of the clusters, or if one has Pods or volumes of members. Check mode does not refuse a
+    data plane that the operator still uses.
     """
     if plan.control is None:
         return replace(plan, data={})  # the operator may still use these data planes
@@ -182,7 +184,8 @@ def _read_copies(plan: Plan, known: Collection[str]) -> dict[str, list[dict[str,
     """Return the credible copies of each Cluster that is not in ``known``, by ``namespace/name``.
 
     What one data plane alone says can only prevent a deletion. If the control plane responds, the copies of databases
-    without members are ignored.
+    without members are ignored. Each value is a list of manifests: see ``select_credible``. Only the data planes of the
+    plan are read, and those that did not respond are not among them.
     """
     clients = {name: remover.client for name, remover in plan.data.items()}
     found = {name: list_copies(client) for name, client in clients.items()}
@@ -212,7 +215,10 @@ def _select_own_copies(
 
 
 def _find_coordinators(clusters: Mapping[str, Mapping[str, Any]]) -> dict[str, str]:
-    """Return the coordinator of each of these Clusters that has one, both as ``namespace/name``."""
+    """Return the coordinator of each of these Clusters that has one, both as ``namespace/name``.
+
+    The result maps each PostgreSQL to its etcd.
+    """
     return {
         "{namespace}/{name}".format(**body["metadata"]): get_setup(body).etcd for body in select_dependents(clusters)
     }
@@ -221,9 +227,10 @@ def _find_coordinators(clusters: Mapping[str, Mapping[str, Any]]) -> dict[str, s
 def _find_copied_coordinators(
     module: Module[UninstallSpec], versions: Mapping[str, Sequence[Mapping[str, Any]]]
 ) -> dict[str, str]:
-    """Return the coordinator that the copies of each Cluster name, and warn of copies that are invalid.
+    """Map each Cluster to the coordinator that its copies name, both as ``namespace/name``.
 
-    If the copies of one Cluster name different coordinators, an etcd that is about to be deleted counts.
+    ``versions`` has the copies of each Cluster. If they name different coordinators, an etcd that is about to be
+    deleted counts. An invalid copy is skipped with a warning, and a Cluster without a coordinator is left out.
     """
     coordinators: dict[str, str] = {}
     for key, copy in ((key, copy) for key, copies in versions.items() for copy in copies):

@@ -44,7 +44,7 @@ class Remover:
     def list_objects(self, kind: str, path: str, name: str = "") -> list[Body]:
         """Return the objects under an API path, each with only its ``metadata``, its ``kind`` and its own ``path``.
 
-        With ``name``, only the object of that name is listed.
+        With ``name``, only the object of that name is listed. The list is empty if the path does not exist.
         """
         bodies = self.client.list(path, metadata_only=True, fields=f"metadata.name={name}" if name else "")
         return [{**body, "kind": kind, "path": f"{path}/{body['metadata']['name']}"} for body in bodies]
@@ -89,7 +89,10 @@ class Remover:
         return list(found.values())
 
     def _list_resources(self, root: str) -> list[Mapping[str, Any]]:
-        """Return the resources of one API version, or note it in ``unavailable`` if it answers with HTTP 503."""
+        """Return the resources of one API version, or note it in ``unavailable`` if it answers with HTTP 503.
+
+        The list is empty in that case, and also if the API version does not exist.
+        """
         try:
             return list((self.client.get(root) or {}).get("resources", []))
         except ApiError as problem:
@@ -101,8 +104,11 @@ class Remover:
     def delete_all(self, list_objects: Lister) -> None:
         """Delete the objects that ``list_objects`` returns, again and again until it returns none.
 
-        The repetition is needed because an operator may create objects again, and Pods take a while to end. Raises
-        ModuleError if objects are left after ``wait_timeout`` seconds. Check mode only displays the objects.
+        The repetition is needed because an operator may create objects again, and Pods take a while to end. The
+        finalizers of KubeBlocks are removed, and a Pod that has not ended after 90 seconds is deleted by force. Raises
+        ModuleError if objects are left after ``wait_timeout`` seconds.
+
+        The objects are noted in ``deleted`` and displayed, which is all that check mode does.
         """
 
         def find_left() -> list[str]:
@@ -122,7 +128,8 @@ class Remover:
         """Delete an object, or remove the finalizers of KubeBlocks if it is already being deleted.
 
         A Pod that has not ended 90 seconds after its deletion is deleted by force, because its node is taken to be
-        lost.
+        lost. An object that is gone or has changed meanwhile is no error. This does not wait, and does not respect
+        check mode.
         """
         try:
             # The deletion comes first, because the operator adds its finalizer again to what is not being deleted.
@@ -172,7 +179,7 @@ class Remover:
         """Uninstall a Helm release without running its hooks, if the release exists.
 
         This first waits for helm processes of an earlier run, and checks that the context still leads to the verified
-        cluster.
+        cluster. The release is noted in ``deleted`` and displayed, which is all that check mode does with it.
         """
         wait_for_helm(self.module, self.client, [release])
         if release not in [each["name"] for each in list_releases(self.client, namespace)]:

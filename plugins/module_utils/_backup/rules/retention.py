@@ -55,7 +55,10 @@ def _select_surplus(usable: Sequence[Backup], keep: int) -> list[Backup]:
 
 
 def _select_since_creation(usable: Sequence[Backup]) -> Sequence[Backup]:
-    """Return all backups from the first backup of the latest etcd on. ``usable`` has the oldest first."""
+    """Return the end of ``usable``, from the first backup that has the same cluster ID as the latest backup.
+
+    Backups of other etcds that were saved since then are included. ``usable`` has the oldest first.
+    """
     first = next((index for index, backup in enumerate(usable) if backup.cluster_id == usable[-1].cluster_id), 0)
     return usable[first:]
 

@@ -26,7 +26,8 @@ def check_existing_clusters(configs: Iterable[MeshConfig], clusters: Mapping[str
 
     ``clusters`` maps each host to ``cni`` (other network plugins), ``cilium``, ``node_ports`` (port → Service), and the
     ``kernels`` and ``architectures`` of its nodes. ``cilium`` is None, or has ``config`` from the ConfigMap, and the
-    ``version`` and ``values`` of the Helm release, which are empty without a release.
+    ``version`` and ``values`` of the Helm release, which are empty without a release. Hosts that are missing in
+    ``clusters``, or have no ID in the mesh, are skipped.
     """
     findings = []
     for config in select_members(configs):
@@ -42,9 +43,9 @@ def check_cas(
 ) -> list[Finding]:
     """Return findings if the clusters' CAs for the mesh are invalid, differ from each other or expire too soon.
 
-    ``cas`` maps each host to ``problem``, ``fingerprint`` and ``left`` (seconds), or to None if it has no CA. The CA
-    must be valid for ``leaf_days`` more days. By default, that is the lifetime of the certificates that Cilium's
-    certgen signs.
+    ``cas`` maps each host to ``problem``, ``fingerprint`` and ``left`` (seconds), or to None if it has no CA. Each
+    valid CA is compared with the first valid one, and that CA must be valid for ``leaf_days`` more days. By default,
+    that is the lifetime of the certificates that Cilium's certgen signs.
     """
     present = {context: entry for context, entry in cas.items() if entry}
     findings: list[Finding] = [
@@ -112,7 +113,11 @@ def _check_other_networks(config: MeshConfig, cluster: Mapping[str, Any]) -> lis
 
 
 def _check_cilium(config: MeshConfig, cilium: Mapping[str, Any] | None) -> list[Finding]:
-    """Return findings if an installed Cilium cannot be updated to the configured settings and version."""
+    """Return findings if an installed Cilium cannot be updated to the configured settings and version.
+
+    ``cilium`` is the result of ``read_cilium``, and the list is empty if that is None. A Cilium without a Helm release
+    gets only the finding that says so. Helm values that somebody else has set are a finding too.
+    """
     if cilium is None:
         return []
     if not cilium["version"]:

@@ -368,7 +368,8 @@ def _check_version_skew(members: Sequence[MeshConfig]) -> list[Finding]:
 def _check_shared_node_ports(members: Sequence[MeshConfig]) -> list[Finding]:
     """Return a finding for each pair of clusters that must not use the same NodePort for their mesh API, but do.
 
-    Before Cilium 1.19, an agent that replaces kube-proxy mistakes a peer's NodePort for that of its own cluster.
+    Before Cilium 1.19, an agent that replaces kube-proxy mistakes a peer's NodePort for that of its own cluster. Only
+    pairs of clusters with such an old version are compared, and only if one of the old clusters replaces kube-proxy.
     """
     old = [config for config in members if config.service_type == NODE_PORT and not _supports_shared_node_port(config)]
     if not any(config.kube_proxy_replacement for config in old):
@@ -387,7 +388,10 @@ def _check_shared_node_ports(members: Sequence[MeshConfig]) -> list[Finding]:
 
 
 def _supports_shared_node_port(config: MeshConfig) -> bool:
-    """Return whether a cluster's version of Cilium can share its NodePort with peers, or is unknown."""
+    """Return whether a cluster's version of Cilium can use the same NodePort for its mesh API as its peers.
+
+    The result is True for a version that this collection does not support.
+    """
     minor = MINORS.get(parse_release_minor(config.version))
     return minor is None or minor.shares_node_port
 
@@ -403,7 +407,10 @@ _CHECKS_OF_ALL: tuple[Callable[[Sequence[MeshConfig]], list[Finding]], ...] = (
 
 
 def parse_cidrs(texts: Iterable[str]) -> list[Network]:
-    """Return the valid IPv4 networks among these texts, and leave out the rest, which another check reports."""
+    """Parse texts in CIDR notation into a list of IPv4Network, and leave out those that are invalid or IPv6.
+
+    Host bits are cleared, so ``10.0.0.1/24`` counts as ``10.0.0.0/24``. Another check reports the invalid texts.
+    """
     networks = []
     for text in texts:
         try:

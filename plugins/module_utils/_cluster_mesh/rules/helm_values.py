@@ -82,7 +82,8 @@ def select_node_addresses(previous: Sequence[str], ready: Sequence[str], current
 
     ``previous`` are the addresses that the peers have now, ``current`` those of all nodes, and ``ready`` those of the
     Ready nodes. The previous addresses that still exist stay while two of them are Ready, so that the lists of peers
-    seldom change. If fewer are Ready and other nodes are, the result has up to three Ready nodes.
+    seldom change. If fewer are Ready and other nodes are, the result has the addresses of up to three Ready nodes. If
+    no node is Ready, the result has the previous addresses that still exist, or else up to three of ``current``.
     """
     existing = [address for address in previous if address in current]
     if not ready:
@@ -119,7 +120,10 @@ def _make_datapath(config: MeshConfig) -> dict[str, Any]:
 
 
 def _make_api_server(server: str) -> dict[str, Any]:
-    """Return the Helm values that give Cilium the ``host:port`` of the Kubernetes API server, if one is set."""
+    """Return the Helm values that give Cilium the ``host:port`` of the Kubernetes API server.
+
+    The result is empty if ``server`` is "" or has no colon. Raises ValueError if the port is not a number.
+    """
     host, port = server.rpartition(":")[::2]
     return {"k8sServiceHost": host, "k8sServicePort": int(port)} if host else {}
 

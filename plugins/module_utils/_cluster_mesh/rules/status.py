@@ -31,7 +31,10 @@ def get_peer_states(status: Any) -> dict[str, dict[str, Any]]:
 
 
 def get_known_nodes(nodes: Sequence[Mapping[str, Any]]) -> dict[str, str]:
-    """Map each node in the node list of a Cilium agent, named ``cluster/node``, to its IPv4 address."""
+    """Map each node in the node list of a Cilium agent, named ``cluster/node``, to its IPv4 address.
+
+    The address is "" for a node that has none.
+    """
     return {node["name"]: str(((node.get("primary-address") or {}).get("ipv4") or {}).get("ip", "")) for node in nodes}
 
 
@@ -176,7 +179,10 @@ def make_links(members: Sequence[MeshMember], clusters: Mapping[str, MeshState])
 
 
 def _make_link(source: MeshMember, target: MeshMember, source_state: MeshState, target_state: MeshState) -> MeshLink:
-    """Evaluate the connection from one cluster to another, from the states that both clusters report."""
+    """Evaluate the connection from one cluster to another, from the states that both clusters report.
+
+    If the source could not be queried, the MeshLink is not connected, and has the reason as its only problem.
+    """
     problem = source_state.get("problem", "it was not queried")
     if problem:
         return MeshLink(
@@ -213,7 +219,10 @@ def _is_synced(state: Mapping[str, Any]) -> bool:
 
 
 def _get_last_contact(agents: Sequence[PodState], peer: str) -> float | None:
-    """Return the seconds since any agent last probed a node of a peer successfully, or None if none has."""
+    """Return the seconds since any agent last probed a node of a peer successfully, or None if none has.
+
+    Successes that are 15 minutes old or older do not count.
+    """
     ages = [age for agent in agents for age in _get_probes(agent, peer).values() if age is not None and age < math.inf]
     return min(ages, default=None)
 
@@ -253,9 +262,11 @@ def _check_api_connection(
     target_state: MeshState,
     states: Sequence[Mapping[str, Any]],
 ) -> list[str]:
-    """Return the likely reason why kvstoremesh is not connected to a peer, or an empty list if it is connected.
+    """Return a list with one message: the likely reason why kvstoremesh is not connected to a peer.
 
-    The reason is inferred from the status of kvstoremesh, the probes of the peer's nodes and the peer's own state.
+    ``states`` has the state of the peer in each Pod of kvstoremesh. The list is empty if all these Pods are connected,
+    and also if ``states`` is empty. The reason is inferred from those states, the probes of the peer's nodes and the
+    peer's own state.
     """
     if not states or all(state.get("connected", False) for state in states):
         return []
@@ -278,7 +289,11 @@ def _check_api_connection(
 
 
 def _check_state(target: MeshMember, state: Mapping[str, Any]) -> list[str]:
-    """Return why the state that one Pod reports for a peer is not healthy, or an empty list if it is healthy."""
+    """Return a list with one message if the state that one Pod reports for a peer is unhealthy, or an empty list.
+
+    The message names the first of these problems: no connection, an unreadable configuration, another ID than that of
+    ``target``, or an incomplete synchronisation.
+    """
     if not state.get("connected", False):
         return [f"not connected ({state.get('status') or 'no reason given'})"]
     config = state.get("config") or {}
@@ -292,7 +307,11 @@ def _check_state(target: MeshMember, state: Mapping[str, Any]) -> list[str]:
 
 
 def _check_nodes(target: MeshMember, agents: Sequence[PodState], target_state: MeshState) -> list[str]:
-    """Return a message for each node of a peer that an agent does not know, does not route to or fails to probe."""
+    """Return a message for each node of a peer that an agent does not know, does not route to or fails to probe.
+
+    Agents that could not be queried are skipped, and so are the nodes that the peer reports as lost. A probe that was
+    not made yet is no problem here.
+    """
     problems = []
     for agent in agents:
         if agent["problem"]:
@@ -311,7 +330,8 @@ def _check_nodes(target: MeshMember, agents: Sequence[PodState], target_state: M
 def _find_unprobed_nodes(target: MeshMember, agents: Sequence[PodState], target_state: MeshState) -> list[str]:
     """Return a message for each node of a peer that an agent has not probed yet.
 
-    If the peer cannot be queried, a message says that its nodes are unknown.
+    A probe that is too old counts as not made. Agents that could not be queried and lost nodes are skipped. If the peer
+    cannot be queried, a message says that its nodes are unknown.
     """
     problem = target_state.get("problem", "it was not queried")
     unprobed = [f"the nodes of {target.name} are not known: {problem}"] if problem else []
@@ -325,11 +345,17 @@ def _find_unprobed_nodes(target: MeshMember, agents: Sequence[PodState], target_
 def _get_probes_of_running_nodes(
     agent: PodState, target: MeshMember, target_state: MeshState
 ) -> dict[str, float | None]:
-    """Return the ages of an agent's probes of a peer's nodes, without the nodes that the peer reports as lost."""
+    """Return the ages of an agent's probes of a peer's nodes, without the nodes that the peer reports as lost.
+
+    The keys and the values are those of ``_get_probes``.
+    """
     lost = {f"{target.name}/{node}" for node in target_state.get("lost_nodes", [])}
     return {node: age for node, age in _get_probes(agent, target.name).items() if node not in lost}
 
 
 def _get_probes(agent: PodState, peer: str) -> dict[str, float | None]:
-    """Map each node of a peer to the seconds since an agent last probed it successfully."""
+    """Map each node of a peer, named ``cluster/node``, to the seconds since an agent last probed it successfully.
+
+    The value is None if a probe has failed, and infinite if a probe is missing or too old.
+    """
     return {node: age for node, age in agent["probes"].items() if node.startswith(f"{peer}/")}

@@ -33,5 +33,8 @@ DEFAULT_VERSION = "1.20.5"
 
 
 def parse_release_minor(version: str) -> tuple[int, int]:
-    """Return the major and the minor number of a version of Cilium, in the form of the keys of MINORS."""
+    """Return the major and the minor number of a version of Cilium, in the form of the keys of MINORS.
+
+    The result is (0, 0) if the text is not a version. A version that is not in MINORS is parsed like any other.
+    """
     return parse_minor(version)

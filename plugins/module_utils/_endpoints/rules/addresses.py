@@ -70,7 +70,10 @@ def collect_members(
 
 
 def _get_member_list(clusters: Mapping[str, Mapping[str, Any]]) -> dict[str, dict[str, Any]]:
-    """Return the first member list that a cluster or a member has returned, with its entries by name."""
+    """Return the first member list that a cluster or a member has returned, with its entries by name.
+
+    The dictionary is empty if there is no member list.
+    """
     lists = [entry["member_list"] for entry in clusters.values() if entry.get("member_list")]
     lists += [
         sample["members"] for entry in clusters.values() for sample in entry.get("samples", []) if sample["members"]
@@ -119,7 +122,9 @@ def _get_client_addresses(
 ) -> list[tuple[str, str, int]]:
     """Return the kind, host and port of each address of a Service for clients, depending on the Service's type.
 
-    A NodePort Service is reached at the address of the member's node, which ``sample`` has.
+    A LoadBalancer Service is reached at the addresses of its load balancer, a NodePort Service at the address of the
+    member's node, which ``sample`` has, and any other Service at its DNS name. The list is empty if the address is not
+    known.
     """
     kind = service["spec"].get("type")
     metadata = service["metadata"]
@@ -174,7 +179,8 @@ def select_endpoints(members: Iterable[ReachableMember], vantage: str = "") -> l
     """Choose one address of each member for clients: the first that was reached, or else the first of all.
 
     Only ``vantage`` counts, or every vantage if it is "". Each endpoint has ``member``, ``context``, ``leader``,
-    ``host``, ``port``, ``scheme`` and ``reached``. Members without an address are left out.
+    ``host``, ``port``, ``scheme`` and ``reached``, which is False if no address of the member was reached. Members
+    without an address are left out.
     """
     endpoints = []
     for member in members:
@@ -195,7 +201,10 @@ def select_endpoints(members: Iterable[ReachableMember], vantage: str = "") -> l
 
 
 def find_moved_addresses(clusters: Mapping[str, Mapping[str, Any]]) -> list[str]:
-    """Return a message for each member that advertises a peer address which its load balancer no longer has."""
+    """Return a message for each member that advertises a peer address which its load balancer no longer has.
+
+    A load balancer without any address is not reported, and neither is a member that the member list lacks.
+    """
     member_list = _get_member_list(clusters)
     pairs = [(context, service) for context, entry in clusters.items() for service in entry.get("peers", [])]
     balanced = [(context, service) for context, service in pairs if service["spec"].get("type") == "LoadBalancer"]

@@ -89,7 +89,8 @@ def repair_database(module: Module[RepairSpec], database: Database) -> dict[str,
 def _make_observer(client: Client, spec: RepairSpec, database: Database) -> Observer:
     """Return an Observer for the module's options, the marks and the database's last restore.
 
-    Raises ModuleError if that restore was interrupted and no cluster ID is chosen.
+    Raises ModuleError if that restore was interrupted and no cluster ID is chosen. Also raises ModuleError if the
+    cluster ID is not hexadecimal, or if a marked context that is to be repaired does not lead to the recorded cluster.
     """
     clients = Contexts(spec).clients()
     cluster = client.get(cluster_path(database.namespace, database.name), missing_ok=False)
@@ -111,7 +112,10 @@ def _make_observer(client: Client, spec: RepairSpec, database: Database) -> Obse
 
 
 def _read_chosen_id(spec: RepairSpec) -> str:
-    """Convert the hexadecimal option ``cluster_id`` to the decimal form that etcd returns, or "" if it is unset."""
+    """Convert the hexadecimal option ``cluster_id`` to the decimal form that etcd returns, or "" if it is unset.
+
+    Raises ModuleError if the option is not a hexadecimal number.
+    """
     try:
         return str(int(spec.cluster_id, 16)) if spec.cluster_id else ""
     except ValueError as problem:
@@ -122,7 +126,8 @@ def _set_old_data_aside(module: Module[RepairSpec], client: Client, observer: Ob
     """Set aside the old data of members that a restore has given up, and return a line for each of them.
 
     Such members must not go on with their old data when they return. Nothing is done if a person has chosen a cluster
-    ID.
+    ID, or if this etcd has neither given-up members nor an interrupted restore. Otherwise the given-up members of all
+    etcds are handled, and not only those of this etcd.
     """
     spec = module.spec
     if not observer.keeps_data or spec.cluster_id:
@@ -135,7 +140,8 @@ def _settle_restore(client: Client, spec: SharedSpec, observer: Observer, facts:
     """Write the etcd that a person has chosen into the record of restores, with the unhealthy members as given up.
 
     That may be another etcd than the last restore has made, and members that are not there yet may return with other
-    data. If all members are healthy, the restore is dropped from the record.
+    data. If all members are healthy, the restore is dropped from the record. Nothing is written if the record has no
+    restore of this etcd.
     """
     namespace = spec.operator_namespace
     key = observer.database.key
@@ -167,7 +173,8 @@ def _repair(
     """Create missing objects, replace volumes, repair members and free space.
 
     Returns a line for each thing that was done, and the state after it. The members are observed again, because another
-    run may have ended since the plan was made.
+    run may have ended since the plan was made. Space is only freed if etcd is full or the option ``compact`` is set. A
+    full etcd also gets that attempt if the repair of a member fails. Raises ApiError and ModuleError.
     """
     created = create_missing_objects(module, control, observer.available_clients, observer.database)
     volumes = plan_volumes(module, control, observer, planned)

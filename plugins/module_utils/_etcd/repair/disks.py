@@ -161,7 +161,8 @@ def prevent_empty_start(pod: MemberPod) -> None:
 def empty_disk(pod: MemberPod, disk: Disk, listed: Sequence[ListedMember], *, is_kept: bool = False) -> str:
     """Delete the data of a member that the member list no longer has, or only rename the data if ``is_kept``.
 
-    The caller must then restart etcd. Returns the new path of the data, or "" if it was deleted. Raises ApiError, and
+    The caller must then restart etcd. Returns the new path of the data, or "" if it was deleted. This also sets
+    ``initial-cluster-state`` to ``existing``, so that etcd founds no new etcd with the empty disk. Raises ApiError, and
     ModuleError if the data belongs to a member in ``listed``.
     """
     if disk.member_id in {entry["id"] for entry in listed}:
@@ -200,7 +201,8 @@ def skip_restart_pause(pod: MemberPod, *, is_restarted: bool = False) -> bool:
 
     That pause lasts up to five minutes. The operator creates the Pod again with the same volume, and this waits up to
     two minutes until programs can run in it. ``is_restarted`` says that etcd is about to be ended, so that a pause is
-    also expected if etcd still runs. Raises ApiError.
+    also expected if etcd still runs. The result is True even if the new Pod does not run within that time. Raises
+    ApiError.
     """
     path = f"/api/v1/namespaces/{pod.namespace}/pods/{pod.name}"
     body = pod.client.get(path)

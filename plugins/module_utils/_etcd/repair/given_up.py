@@ -97,7 +97,10 @@ def _set_aside_all(
 ) -> list[str]:
     """Find the given-up members with old data, set that data aside, and update the record of restores.
 
-    Returns these members as text. Entries of deleted Clusters are dropped from the record of restores.
+    Returns ``context namespace/pod`` of each of these members. Their etcd is ended and kept from starting. The keepers
+    are updated too, and entries of deleted Clusters are dropped from the record of restores. Check mode changes
+    nothing. If a member's data is unclear or cannot be set aside, this warns, or raises ModuleError if the member is in
+    a ``returning`` context.
     """
     namespace = module.spec.operator_namespace
     databases, records, former = _read_present(control_plane, namespace)
@@ -144,7 +147,8 @@ def _find_members(
     """Return what exists of each member of these databases in the clusters that respond.
 
     ``recorded`` has the identity of each context. In a cluster with another identity, a member has neither Pod nor
-    volume.
+    volume. Members in clusters that do not respond, or that ``clients`` lacks, are missing from the result. A member
+    that cannot be read counts as having a Pod with unknown data.
     """
     members = [
         _Member(database.key, database.namespace, pod, database.get_context(pod))
@@ -168,7 +172,9 @@ def _find_members(
 def _find_member(client: Client, member: _Member) -> _Found:
     """Find out whether a member has a Pod and a volume, and which etcd its data belongs to. Raises ApiError.
 
-    etcd writes its cluster ID into its WAL, so the ID is known even if etcd does not run.
+    etcd writes its cluster ID into its WAL, so the ID is known even if etcd does not run. The result also has the Pod
+    and the disk, as far as they can be read. ``traces.data`` is "" without data, and None if there is no Pod or the
+    disk cannot be read within 15 seconds. A Pod that has ended counts as missing.
     """
     body = client.get(f"/api/v1/namespaces/{member.namespace}/pods/{member.pod}")
     if body is None or has_ended(body):
@@ -219,7 +225,11 @@ def _read_running_id(pod: MemberPod) -> str:
 def _find_states(
     found: Mapping[_Member, _Found], restores: Mapping[str, Restore], marked: Collection[str]
 ) -> dict[_Member, str]:
-    """Return the state of each member that was given up, such as OLD or REPAIRED."""
+    """Return, by member, the state of those in ``found`` that a restore has given up, such as OLD or REPAIRED.
+
+    The other members are left out, and only show whether the new etcd still has its data. ``restores`` is by the key of
+    the database, and ``marked`` has the marked contexts.
+    """
     new_ids = {key: restore["new_id"] for key, restore in restores.items()}
     going_on = {member.database for member, each in found.items() if each.traces.data == new_ids[member.database]}
     return {
@@ -237,7 +247,7 @@ def _find_states(
 def _start_without_data(found: _Found) -> None:
     """Rename a member's data, block its data folder, and end its etcd. Raises ApiError.
 
-    The member then waits until it is added to an etcd.
+    The member then waits until it is added to an etcd. Nothing is done if ``found`` has no Pod or no disk.
     """
     if found.pod and found.disk:
         set_aside(found.pod, found.disk)
@@ -246,7 +256,11 @@ def _start_without_data(found: _Found) -> None:
 
 
 def _update_record(control_plane: Client, namespace: str, states: Mapping[_Member, str]) -> None:
-    """Note in the record of restores which members cannot use their old data, and drop the repaired members."""
+    """Note in the record of restores which given-up members have no old data any more, and drop repaired members.
+
+    Members in the state OLD or EMPTY are added to ``emptied``, so the data of the former must be set aside before.
+    Members in the state REPAIRED are removed from ``given_up``. An entry is only written if it changes.
+    """
     for database in {member.database for member in states}:
         restore = read_restores(control_plane, namespace)[database]
         finished = get_finished(restore)
@@ -301,7 +315,8 @@ def require_finished_restores(
     data, the lost members may return, and so end the restore.
 
     ``have_returned`` says that the lost members vote again. Then any interrupted restore raises the error, because the
-    next run of ``restore`` has to remove what is left of it.
+    next run of ``restore`` has to remove what is left of it. Without ``have_returned``, a source member that cannot be
+    read, or whose cluster is not in ``clients``, raises no error.
     """
     databases, restores, _former = _read_present(control_plane, module.spec.operator_namespace)
     for database in databases:

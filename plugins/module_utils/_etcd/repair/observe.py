@@ -97,8 +97,9 @@ class Observer:
         """Ask all members for their status and read their disks, all at once, and return what they show.
 
         If the alarm CORRUPT is set, the members' data is compared too. Without a quorum, the member list in the result
-        is empty. Raises ApiError if etcd requires a user, and ModuleError if the members belong to several etcds and it
-        is unknown which to keep.
+        is empty. Members in marked clusters are not asked. They, and the members of which too little is known, are in
+        the result with an ``obstacle``. Raises ApiError if etcd requires a user, and ModuleError if the members belong
+        to several etcds and it is unknown which to keep.
         """
         began = time.monotonic()
         pods = find_member_pods(self.clients, self.database, self.marked, self.credentials)
@@ -215,7 +216,11 @@ def _describe_member(
 def _find_crashed(
     members: Sequence[MemberFacts], pods: MemberPods, statuses: Mapping[str, MemberStatus]
 ) -> list[MemberFacts]:
-    """Return the members, with ``is_damaged`` set for those whose log shows that etcd ends because of its data."""
+    """Return the members, with ``is_damaged`` set for those whose log shows that etcd ends because of its data.
+
+    Only the logs of members that have data and no status are read. A log that cannot be read shows no damage, and
+    members that were damaged before stay so.
+    """
 
     def is_damaged(member: MemberFacts) -> bool:
         if member.is_damaged or not member.data_id or member.pod in statuses:
@@ -230,7 +235,7 @@ def has_lost_data(observation: Observation, name: str, member_id: str) -> bool:
     """Check whether it is certain that the Pod ``name`` no longer has the data of the member with this ID.
 
     That is so if its disk has data with another ID, or if the disk is empty and etcd's log says that the member has run
-    before.
+    before. The result is False if the disk could not be read.
     """
     disk = observation.disks.get(name)
     if disk is None or disk.member_id:
@@ -239,7 +244,11 @@ def has_lost_data(observation: Observation, name: str, member_id: str) -> bool:
 
 
 def _compare_data(observation: Observation) -> EtcdFacts:
-    """Compare the hashes of the healthy members' keys, and return the facts with the differing members as damaged."""
+    """Compare the hashes of the healthy members' keys, and return the facts with the differing members as damaged.
+
+    The result always has ``is_corrupt`` set. It has ``is_undecided`` set if a healthy member gives no hash, if some
+    hashes cannot be compared, or if no majority agrees.
+    """
     facts = observation.facts
     pods = observation.pods.reachable
     healthy = [member.pod for member in facts.members if member.is_healthy]

@@ -81,7 +81,11 @@ class Repair:
         return list(done)
 
     def _await_step(self) -> Step | None:
-        """Wait for the next safe step and return it, or None if all members vote or no step appears in a minute."""
+        """Wait for the next safe step and return it, or None if all members vote or no step appears in a minute.
+
+        Members in marked clusters need not vote. While it waits, this observes the members again, and updates
+        ``observation``.
+        """
 
         def find_missing() -> list[str]:
             facts = self.observation.facts
@@ -114,7 +118,11 @@ class Repair:
         return find_next_step(self.observation.facts) == step
 
     def _complete(self, step: Step) -> None:
-        """Repeat a step until the observed state no longer needs it, or raise ModuleError after the timeout."""
+        """Repeat a step until the observed state no longer needs it, or raise ModuleError after the timeout.
+
+        This displays the step, and updates ``observation`` after each try. Adding a learner gets a minute at most. A
+        learner whose promotion times out is removed from the member list again.
+        """
 
         def find_missing() -> list[str]:
             reason = self._apply(step) if self.observation.survivor else self._explain_missing_quorum()
@@ -167,7 +175,11 @@ class Repair:
     def _change(self, action: str, step: Step) -> None:
         """Carry out one action for the member of a step, on its disk or in etcd's member list.
 
-        Everything but the disks is changed through another, healthy member. Raises ApiError.
+        ``action`` is used in place of the step's own action. Everything but the disks is changed through another,
+        healthy member, which must exist for every action. Before REMOVE and ADD, a member with an empty disk is kept
+        from starting. EMPTY restarts etcd, and only renames the data if it belongs to another etcd or a restore may
+        have given it up. EMPTY and START can delete the Pod, so that it starts without a pause. Raises ApiError and
+        ModuleError.
         """
         observation = self.observation
         member_id = f"{int(step.member_id or 0):x}"

@@ -27,8 +27,10 @@ def plan_volumes(
 ) -> dict[str, str]:
     """Return the size of the new volume for each Pod in the option ``new_volumes``, with broken members first.
 
-    A member that works only gets a new volume if that is larger, so a second run changes nothing. Raises ModuleError if
-    a Pod is no member or is in a marked cluster, or if the volumes would grow and not all members are named.
+    A member that works only gets a new volume if that is larger, so a second run changes nothing. The result is by Pod,
+    and each size is a text such as ``2Gi``: the larger of the Cluster's size and the option ``storage``. A line is
+    displayed for each member that keeps its volume. Raises ModuleError if a Pod is no member or is in a marked cluster,
+    or if the volumes would grow and not all members are named.
     """
     database = observer.database
     sizes = {}
@@ -67,7 +69,8 @@ def describe_volume(pod: str, size: str) -> str:
 def require_unneeded_volume(observer: Observer, facts: EtcdFacts, pod: str) -> None:
     """Raise ModuleError if a member's volume may have data that the others lack, or the quorum needs the member.
 
-    That includes writes that a restore has given up. A working member is also refused while another is broken.
+    Every member is refused while the alarm CORRUPT is set, or while a restore is interrupted or has given-up members
+    that are not repaired yet. A working member is also refused while another is broken.
     """
     obstacle = (
         "it may have writes that a restore has given up" if observer.keeps_data else find_volume_obstacle(facts, pod)

@@ -32,7 +32,7 @@ def continue_alone(target: RestoredDatabase) -> dict[str, Any]:
 
     Returns ``changed``, the ``source`` member as ``pod (context)``, its ``revision``, the lost Pods as ``given_up``,
     and a ``summary``. Raises ModuleError if the restore is refused, and then gives nothing up. Later failures raise
-    ApiError or ModuleError.
+    ApiError or ModuleError. Check mode neither waits nor changes anything.
     """
     if not target.module.spec.give_up:
         _wait_for_members(target)
@@ -60,7 +60,8 @@ def _await_source(target: RestoredDatabase, interrupted: Restore) -> MembersView
     """Wait until the source member of an interrupted restore runs, and return the last view of the members.
 
     That run may have restarted the member, and Kubernetes may pause before the start. If the run has left the member
-    without data, its own data is put back. A timeout is no error.
+    without data, its own data is put back. A timeout is no error. The wait lasts up to five minutes. In check mode, or
+    if the option ``give_up`` names the source, the members are only read once.
     """
     source = interrupted["source"]
     if target.module.check_mode or source in target.module.spec.give_up:
@@ -99,6 +100,7 @@ def _wait_for_members(target: RestoredDatabase) -> None:
     """Wait until any member has a quorum again, or ``wait_timeout`` is over, which is no error.
 
     Lost members often return by themselves, with all data. A person who names them in ``give_up`` skips this wait.
+    Check mode asks only once.
     """
 
     def missing() -> list[str]:
@@ -113,7 +115,12 @@ def _wait_for_members(target: RestoredDatabase) -> None:
 def _finish(
     target: RestoredDatabase, view: MembersView, working: Sequence[Voter], restore: Restore | None
 ) -> dict[str, Any]:
-    """Complete what an interrupted run has left in an etcd that has a quorum, and return the module's result."""
+    """Complete what an interrupted run has left in an etcd that has a quorum, and return the module's result.
+
+    In any case, this updates the keepers, sets aside the old data of given-up members, and displays that nothing has to
+    be restored. ``working`` has the members with a quorum, and the first is the ``source`` in the result. ``given_up``
+    has the given-up members that are not repaired yet.
+    """
     was_interrupted = is_interrupted(restore)
     if restore and was_interrupted and not target.module.check_mode:
         _settle(target, view, working, restore)
@@ -130,7 +137,9 @@ def _finish(
 def _settle(target: RestoredDatabase, view: MembersView, working: Sequence[Voter], restore: Restore) -> None:
     """Find out which etcd goes on after an interrupted run, and write that into the record of restores.
 
-    Raises ModuleError if both the old and the restored etcd run.
+    If the source member runs, its volume is cleaned too. If the source is lost and the old etcd has a quorum, the
+    source is recorded as given up. If the source is lost and another etcd has a quorum, nothing is written. ``working``
+    has the members with a quorum. Raises ModuleError if both the old and the restored etcd run.
     """
     source = restore["source"]
     # The source may still be loading its data.
@@ -255,7 +264,10 @@ def _describe(target: RestoredDatabase, survivor: Voter) -> str:
 
 
 def _make_result(summary: str, source: Voter, given_up: Collection[str], *, changed: bool) -> dict[str, Any]:
-    """Return the module's result for an etcd that is continued from the member ``source``."""
+    """Return the module's result for an etcd that is continued from the member ``source``.
+
+    The keys are ``changed``, ``source`` as ``pod (context)``, its ``revision``, the list ``given_up``, and ``summary``.
+    """
     return {
         "changed": changed,
         "source": str(source),

@@ -61,7 +61,11 @@ class RestoredDatabase:
         return self.database.key
 
     def read_view(self) -> MembersView:
-        """Ask all members, also those in marked clusters, whether they respond and have a quorum."""
+        """Ask all members, also those in marked clusters, whether they respond and have a quorum.
+
+        The result has a Voter for each member, with its state and its revision. A member that does not answer has the
+        state LOST. This can take minutes, if a revision must be read from a copy of a database file.
+        """
         return read_view(self.clients, self.database, read_unavailable_contexts(self.control_plane, self.namespace))
 
     @contextmanager
@@ -81,7 +85,11 @@ class RestoredDatabase:
             require_cluster_uid(client, record.get(client.context, {}).get("uid", ""), "restore a database")
 
     def update_keepers(self, contexts: Iterable[str]) -> None:
-        """Pause the keepers in these contexts for the members that are being given up, and resume them for others."""
+        """Pause the keepers in these contexts for the members that are being given up, and resume them for others.
+
+        The record of restores says which members those are. In a marked cluster, their Pods are deleted if they have
+        not started yet. A cluster that does not respond is skipped.
+        """
         clients = {context: self.clients[context] for context in contexts}
         follow_restores(self.module, self.control_plane, [self.database], clients)
 

@@ -67,7 +67,8 @@ def restore_backup(target: RestoredDatabase) -> dict[str, Any]:
 def _count_keys(target: RestoredDatabase, view: MembersView) -> int:
     """Count the keys of the etcd, without those of the databases that use it as their coordinator.
 
-    Returns 0 without a quorum, in which case the restore is refused anyway.
+    Returns 0 without a quorum, in which case the restore is refused anyway. Raises ModuleError if etcd does not answer
+    or refuses the request, as when it requires a user.
     """
     working = [view.pods[voter.pod] for voter in view.voters if voter.state == MemberCondition.QUORUM]
     if not working:
@@ -92,7 +93,9 @@ def _restore(
     """Restore the snapshot in all members, restart them with it, and note each stage in the record of restores.
 
     All members get the same data and token, so that they form one etcd when they start. ``earlier`` is the entry of an
-    interrupted restore of the same backup, if there is one.
+    interrupted restore of the same backup, if there is one. The members' earlier data is kept in their volumes. This
+    waits until all members have a quorum, and then deletes the working files. Raises ApiError, and ModuleError if a
+    member does not run or a step fails.
     """
     missing = [pod for pod in target.database.pods if pod not in view.pods]
     if missing:
@@ -136,7 +139,11 @@ def _restore(
 def _prepare(
     target: RestoredDatabase, pods: Mapping[str, MemberPod], path: Path, backup: Backup, restore: Restore
 ) -> None:
-    """Send the snapshot to each member and restore it next to the member's data, unless an earlier run has."""
+    """Send the snapshot to each member and restore it next to the member's data, unless an earlier run has.
+
+    All members are prepared at once, and their data stays in use. ``path`` is the snapshot on this host. Raises
+    ApiError, and ModuleError if a member fails, for example because its volume has no room.
+    """
     timeout = target.module.spec.timeout
     token = restore["token"]
     lacking = {name: pod for name, pod in pods.items() if member_data.read_progress(pod, token) in (NONE, OUTDATED)}
@@ -150,7 +157,10 @@ def _prepare(
 
 
 def _clean_volumes(target: RestoredDatabase, pods: Mapping[str, MemberPod]) -> None:
-    """Delete the working files of a restore from the volumes of all these members that have any."""
+    """Delete the working files of a restore from the volumes of all these members that have any.
+
+    These members are also forbidden to start with an empty disk again. Their earlier data is kept. Raises ModuleError.
+    """
 
     def clean(name: str) -> None:
         if member_data.read_progress(pods[name]) != NONE:
@@ -162,7 +172,10 @@ def _clean_volumes(target: RestoredDatabase, pods: Mapping[str, MemberPod]) -> N
 def _do_for_all(
     target: RestoredDatabase, pods: Mapping[str, MemberPod], work: Callable[[str], None], timeout: float
 ) -> None:
-    """Call ``work`` with the name of each Pod, all at once, and raise ModuleError that names every failure."""
+    """Call ``work`` with the name of each Pod, all at once, and raise ModuleError that names every failure.
+
+    A call that takes more than twice ``timeout`` seconds counts as a failure, but is not stopped.
+    """
     _answers, problems = query_all(pods, work, 2 * timeout)
     if problems:
         lines = "\n".join(f"  {name}: {problem}" for name, problem in problems.items())
@@ -170,7 +183,11 @@ def _do_for_all(
 
 
 def _make_result(backup: Backup, summary: str, *, changed: bool) -> dict[str, Any]:
-    """Return the module's result for the restore of a backup."""
+    """Return the module's result for the restore of a backup.
+
+    The keys are ``changed``, the backup's name as ``source``, its ``revision``, an empty list ``given_up``, and
+    ``summary``.
+    """
     return {
         "changed": changed,
         "source": backup.name,

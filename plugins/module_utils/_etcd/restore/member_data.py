@@ -147,7 +147,8 @@ def copy_own_data(pod: MemberPod, timeout: float) -> None:
     """Copy a member's database file into the working folder in its volume, as the snapshot to restore.
 
     Without a quorum nothing is written to that file, so it can be copied. etcdctl is not used, because etcd would need
-    a quorum to check the user who asks for a snapshot. ``timeout`` is in seconds. Raises ApiError.
+    a quorum to check the user who asks for a snapshot. ``timeout`` is in seconds. Whatever an earlier restore has left
+    in the working folder is deleted. Raises ApiError.
     """
     pod.run_script("a copy of its data", _COPY_SCRIPT, timeout)
 
@@ -187,8 +188,10 @@ def prepare(pod: MemberPod, token: str, timeout: float, *, is_alone: bool) -> No
 def replace_data(pod: MemberPod, *, is_alone: bool = False) -> None:
     """Put the restored data in place of a member's own data, which is kept under another name, and restart etcd.
 
-    ``is_alone`` says that the restored data is a copy of the member's own data. Raises ApiError, and in that case also
-    if etcd has written something since the data was copied.
+    ``is_alone`` says that the restored data is a copy of the member's own data. This also sets
+    ``initial-cluster-state`` to ``existing``, and does not wait for the new process. If no restored data is prepared,
+    the member's data stays, and etcd is still restarted. Raises ApiError, and with ``is_alone`` also if etcd has
+    written something since the data was copied.
     """
     environment = {"STATE": EXISTING, "IS_ALONE": "yes" if is_alone else ""}
     _choose_lasting_container(pod).run_script("a replacement of its data", _REPLACE_SCRIPT, 60, **environment)
@@ -221,7 +224,8 @@ def undo_half_replacement(pod: MemberPod, cluster_id: str) -> None:
     """Put a member's own data back if a run was killed after renaming it, before the restored data was in place.
 
     etcd cannot start without data. The restored data is not used instead, because the lost members may have returned.
-    ``cluster_id`` is that of the etcd before the restore. Raises ApiError.
+    ``cluster_id`` is that of the etcd before the restore. Nothing is done if the member has data, if its disk cannot be
+    read, or if no restored data is prepared. Raises ApiError.
     """
     lasting = _choose_lasting_container(pod)
     disk = read_disks({pod.name: lasting})[0].get(pod.name)

@@ -81,7 +81,8 @@ def read_view(clients: Mapping[str, Client], database: Database, marked: Collect
 def _read_member(pod: MemberPod) -> tuple[RestoredMember, int]:
     """Return the state of a member, and the revision up to which it has all writes, or 0 if that is unknown.
 
-    Raises ApiError if etcd does not run.
+    If a member without a quorum does not tell its revision, that is read from a temporary copy of its database file. If
+    this fails, the state becomes UNCLEAR. Raises ApiError if etcd does not run.
     """
     state = read_state(pod)
     if state.status or state.state != MemberCondition.ALONE:

@@ -18,8 +18,9 @@ _RESERVE = 160 * _MIB
 def find_source_problem(statuses: Mapping[str, MemberStatus], problems: Mapping[str, str]) -> str:
     """Return why no member can save a snapshot, or "" if one can.
 
-    A member needs a quorum, because otherwise it does not know whether it has the latest writes. All members with a
-    quorum must belong to the same etcd. ``problems`` says for each member without a status why it has none.
+    A member needs a quorum, because otherwise it does not know whether it has the latest writes. If members of
+    different etcds have a quorum, none can be used. ``statuses`` and ``problems`` are by Pod, and ``problems`` says for
+    each member without a status why it has none.
     """
     healthy = [status for status in statuses.values() if status.has_caught_up]
     clusters = sorted({status.cluster_id for status in healthy})

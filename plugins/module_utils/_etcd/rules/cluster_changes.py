@@ -61,7 +61,8 @@ def require_safe_change(context: str, observed: Mapping[str, Any] | None, desire
 def require_same_tls(observed: Mapping[str, Any] | None, desired: Mapping[str, Any]) -> None:
     """Raise ModuleError if an existing etcd would gain or lose TLS, or get its certificates from elsewhere.
 
-    The members know each other by their URLs, which contain the scheme.
+    The members know each other by their URLs, which contain the scheme. ``observed`` and ``desired`` are Clusters.
+    ``observed`` is None for a new Cluster, which always passes.
     """
     if observed is None or _get_issuer(observed) == _get_issuer(desired):
         return

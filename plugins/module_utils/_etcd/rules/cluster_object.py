@@ -75,7 +75,11 @@ def add_pod_settings(cluster: dict[str, Any], settings: Mapping[str, Any]) -> No
 
 
 def _replace_metadata(component: dict[str, Any], before: Mapping[str, Any], own: Mapping[str, Any]) -> None:
-    """Replace our labels and annotations in a component, and set the variable that gives it new Pods."""
+    """Replace our labels and annotations in a component, and set the variable that gives it new Pods.
+
+    ``component`` is changed in place. ``before`` and ``own`` have our earlier and our new ``labels`` and
+    ``annotations``. Those that others have set stay. The value of the environment variable is derived from ``own``.
+    """
     for kind in ("labels", "annotations"):
         entries = own.get(kind, {})
         component[kind] = _replace_own(component.get(kind, {}), before.get(kind, {}), entries, entries)
@@ -86,7 +90,11 @@ def _replace_metadata(component: dict[str, Any], before: Mapping[str, Any], own:
 def _replace_own(
     present: Mapping[str, Any], before: Mapping[str, Any], own: Mapping[str, Any], keys: Iterable[str]
 ) -> dict[str, Any]:
-    """Keep what others have set, remove what we had set ``before``, and add these ``keys`` if ``own`` has them."""
+    """Return a copy of the dictionary ``present`` in which our earlier entries are replaced by our new entries.
+
+    The keys of ``before`` are removed, and those ``keys`` that ``own`` has are added with their values from ``own``.
+    All other entries stay, because others have set them.
+    """
     others = {key: value for key, value in present.items() if key not in before}
     return others | {key: own[key] for key in keys if key in own}
 

@@ -37,7 +37,10 @@ def parse_output(text: str) -> Any:
 
 
 def explain_exit(code: int, output: str) -> str:
-    """Return why a command has ended with this exit code."""
+    """Return a line that says why a command has failed, from its exit code and its output.
+
+    The code 137 means that the command was killed. For any other code, the line is that of ``find_reason``.
+    """
     if code == _KILLED:
         return "it was killed, because the container ended or has too little memory"
     return find_reason(output)

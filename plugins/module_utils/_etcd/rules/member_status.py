@@ -51,7 +51,10 @@ class MemberStatus:
 
 
 def parse_status(answer: Any) -> MemberStatus | None:
-    """Convert the JSON of ``etcdctl endpoint status`` for one endpoint to a status, or None if it is invalid."""
+    """Convert the JSON of ``etcdctl endpoint status`` for one endpoint to a status, or None if it is invalid.
+
+    The result has no member list and no alarms, because other commands give those.
+    """
     try:
         status = answer[0]["Status"]
         header = status["header"]

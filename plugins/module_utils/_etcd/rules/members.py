@@ -70,7 +70,8 @@ def parse_member_state(text: str) -> MemberState | None:
     """Parse a member's IDs, versions, alarm and quorum from the output of the script that asks for its state.
 
     Returns None if etcd does not respond yet. ``members`` is only filled for a leader whose linearizable read has
-    succeeded.
+    succeeded. The IDs are decimal numbers, and ``leader_id`` is "0" without a leader. ``alarm`` and ``cluster_version``
+    are "" if the output does not show them.
     """
     status = _RAFT_STATUS.search(text)
     version = _VERSION.search(text)
@@ -95,7 +96,8 @@ def find_member_problems(samples: Sequence[MemberSample], replicas: int, unavail
     """Return a line for each reason why these members are not one healthy etcd with ``replicas`` voters.
 
     The reasons are missing members, failed linearizable reads, disagreement about IDs or the leader, and a wrong member
-    list. ``unavailable`` is the number of members in marked clusters, which are not expected to answer.
+    list. ``unavailable`` is the number of members in marked clusters, which are not expected to answer. An empty list
+    means that the etcd is healthy. Alarms are not checked.
     """
     problems = find_missing_members(samples, replicas - unavailable)
     answering = [sample for sample in samples if not sample["error"]]
@@ -114,7 +116,10 @@ def find_member_problems(samples: Sequence[MemberSample], replicas: int, unavail
 
 
 def find_alarms(key: str, samples: Iterable[MemberSample]) -> list[Finding]:
-    """Return a finding for each kind of alarm that is active in the etcd ``key``, such as NOSPACE."""
+    """Return a finding ``status.alarm`` for each kind of alarm, such as NOSPACE, that any sample shows.
+
+    ``key`` is ``namespace/name`` of the etcd, and is the subject of each Finding. The cure is the playbook ``repair``.
+    """
     repair = commands.repair(key)
     findings = []
     for alarm in sorted({sample.get("alarm", "") for sample in samples} - {""}):
@@ -124,7 +129,11 @@ def find_alarms(key: str, samples: Iterable[MemberSample]) -> list[Finding]:
 
 
 def find_changed_urls(key: str, samples: Iterable[MemberSample]) -> list[Finding]:
-    """Return a warning for each member of the etcd ``key`` that has something else than URLs in the member list."""
+    """Return a warning for each member whose entry in the member list has an invalid peer or client URL.
+
+    Each warning is a Finding about the etcd ``key``. Valid URLs are not compared with anything. The list is also empty
+    if no sample has the member list.
+    """
     listed = [member for sample in samples for member in sample["members"]]
     findings = []
     for name in sorted({member["name"] or member["id"] for member in listed if member.get("has_other_urls")}):

@@ -148,7 +148,7 @@ def _describe_change(change: Mapping[str, Any], replicas: int) -> str:
 
 
 def check_replicas(replicas: int) -> list[Finding]:
-    """Return a fatal finding unless an etcd would have from one to nine members."""
+    """Return a list with one fatal finding if ``replicas`` is not from 1 to 9, and otherwise an empty list."""
     if 1 <= replicas <= MAX_REPLICAS:
         return []
     return [

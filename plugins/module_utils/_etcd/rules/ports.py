@@ -20,7 +20,7 @@ from ..._kubeblocks.rules.services import DATABASE_LABEL
 from ..._report import make_line, shorten_list
 from .services import CLIENT_PORT, PEER_PORT
 
-AGENT_PORT = 3501  # the one of Line.agent_ports that is the same in each release series
+AGENT_PORT = 3501  # the one of ReleaseSeries.agent_ports that is the same in each release series
 # What a test from another Pod has found. OPEN: it reaches the agent. CLOSED: it only reaches etcd. UNKNOWN: it reaches
 # neither, or did not run.
 OPEN, CLOSED, UNKNOWN = RESULTS = ("open", "closed", "unknown")
@@ -94,10 +94,11 @@ def _list_opening(
 def check_policies(
     context: str, policies: Sequence[Policy], members: Sequence[Mapping[str, str]], series: ReleaseSeries = CURRENT
 ) -> list[Finding]:
-    """Return a finding if the NetworkPolicies of a cluster would leave KubeBlocks' agent in the members open.
+    """Return a list with one finding if the NetworkPolicies of a cluster leave KubeBlocks' agent open, or else none.
 
-    It assumes that the network plugin obeys the policies. ``members`` has the labels of each member's Pod. ``series``
-    is the release series, which determines the agent's ports.
+    The agent is open if no ingress policy selects some member, or if a policy allows a port of the agent. The function
+    assumes that the network plugin obeys the policies. ``members`` has the labels of each member's Pod. ``series`` is
+    the release series, which determines the agent's ports.
     """
     if not _are_isolated(policies, members):
         message = "no NetworkPolicy closes the agent of KubeBlocks"
@@ -124,9 +125,11 @@ def have_kept_running(before: Sequence[Mapping[str, Any]], after: Sequence[Mappi
 
 
 def check_result(context: str, result: str) -> list[Finding]:
-    """Return a finding unless the test from another Pod has shown that KubeBlocks' agent is closed.
+    """Return a list with one finding, or an empty list if a test has shown that KubeBlocks' agent is closed.
 
-    ``result`` is one of RESULTS, or "" if there was no test. Call this only if the policies would close the agent.
+    ``result`` is what the test from another Pod has found: one of RESULTS, or "" if there was no test. OPEN gives
+    ``network_policy.ignored``, and UNKNOWN or "" gives ``network_policy.unchecked``. Call this only if the policies
+    would close the agent.
     """
     if result == CLOSED:
         return []

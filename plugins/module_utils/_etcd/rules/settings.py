@@ -145,7 +145,9 @@ def repair_snapshots(settings: Mapping[str, str]) -> dict[str, str]:
 def _choose_heartbeat(current: int, round_trip: float) -> int:
     """Return a heartbeat interval that fits the round trip, both in milliseconds.
 
-    The current interval stays as long as it is good enough, because a change restarts all members.
+    The ``current`` interval stays if the round trip is 0, which means unknown. Because a change restarts all members,
+    it also stays if it is at least one round trip, and at most three round trips or 100 ms. A new interval is 1.25
+    round trips, rounded up to a multiple of 50, and from 100 to 10000.
     """
     default = int(DEFAULTS[HEARTBEAT])
     if not round_trip or round_trip <= current <= max(default, _TOO_LONG * round_trip):

@@ -27,7 +27,10 @@ def parse_space(text: str) -> tuple[int, int]:
 
 
 def find_space_problems(key: str, samples: Sequence[MemberSample]) -> list[Finding]:
-    """Return a warning for each member of the etcd ``key`` whose database uses at least 80 % of its quota."""
+    """Return a warning for each member of the etcd ``key`` whose database uses at least 80 % of its quota.
+
+    Each warning is a Finding. Members whose size or quota is unknown are skipped.
+    """
     findings = []
     for sample in samples:
         size = sample.get("size", 0)
@@ -46,8 +49,8 @@ def find_space_problems(key: str, samples: Sequence[MemberSample]) -> list[Findi
 def has_room_to_defragment(free: int, used: int) -> bool:
     """Check whether ``free`` bytes in a volume are enough to defragment a member's database.
 
-    ``used`` is the bytes of the database without its free pages, which is what etcd copies. Some versions of etcd end
-    if the volume becomes full meanwhile.
+    ``used`` is the bytes of the database without its free pages, which is what etcd copies. Another 64 MiB are needed
+    for the log. Some versions of etcd end if the volume becomes full meanwhile.
     """
     return free >= used + _LOG_FILE
 

@@ -209,7 +209,11 @@ def _check_control_plane(facts: MarkFacts) -> list[Finding]:
 
 
 def _check_identities(change: _Change, facts: MarkFacts) -> list[Finding]:
-    """Return a refusal for each context to mark that may not be the recorded cluster, or is the control plane."""
+    """Return a refusal for each context to mark that may not be the recorded cluster, or is the control plane.
+
+    Another address of an unreachable cluster is only a risk. If no context gets a new mark, the contexts that are
+    already marked are checked instead.
+    """
     control = facts.get_identity(facts.control).uid
     findings: list[Finding] = []
     # Contexts that are already marked must not prevent others from being marked. failback checks them.
@@ -238,7 +242,11 @@ def _check_duplicates(facts: MarkFacts) -> list[Finding]:
 
 
 def _check_majority(change: _Change, facts: MarkFacts) -> list[Finding]:
-    """Return a refusal if new marks would leave no data plane unmarked, or no majority of all clusters."""
+    """Return a refusal if new marks would leave no data plane unmarked, or no majority of all clusters.
+
+    The control plane counts as one of the clusters. A missing majority is a risk, but nobody can accept that no data
+    plane is left.
+    """
     total = len(facts.operator_contexts)
     remaining = len(change.remaining)
     if not change.to_mark:
@@ -320,7 +328,8 @@ def _list_affected(change: _Change, facts: MarkFacts) -> list[tuple[AffectedData
 def _check_quorums(change: _Change, facts: MarkFacts) -> list[Finding]:
     """Return a risk for each affected database that would have no quorum, or no spare during a pending change.
 
-    An unknown quorum counts as lost. A database that only lacks Pods is skipped, because the mark restores it.
+    An unknown quorum counts as lost. A database that only lacks Pods is skipped, because the mark restores it. So is a
+    database without an engine in this collection.
     """
     findings: list[Finding] = []
     for database, contexts in _list_affected(change, facts):
@@ -377,7 +386,10 @@ def _check_operations(change: _Change, facts: MarkFacts) -> list[Finding]:
 
 
 def _check_unreachable(change: _Change, facts: MarkFacts) -> list[Finding]:
-    """Return a risk for each unreachable context that would stay unmarked, if the operator has to restart."""
+    """Return a risk for each unreachable context that would stay unmarked, and keep the operator from starting.
+
+    The list is empty if no context gets a new mark, because the operator then does not restart.
+    """
     if not change.to_mark:
         return []
     verdicts = {name: facts.verdicts.get(name, Health.UNKNOWN) for name in change.remaining}

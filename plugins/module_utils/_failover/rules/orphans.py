@@ -77,7 +77,8 @@ def find_orphans(objects: Iterable[Mapping[str, Any]], clusters: Mapping[str, Cl
     """Return the orphans among the objects of one context, in the order in which they can be deleted.
 
     Each object needs ``kind`` and ``metadata``, and a Service also its ``spec``. ``clusters`` has the Clusters of the
-    control plane by ``namespace/name``. ``context`` is the name by which the operator knows the context.
+    control plane by ``namespace/name``. ``context`` is the name by which the operator knows the context. Adopted
+    objects are never orphans, and neither are objects whose placement annotation does not name this context.
     """
     orphans = [_make_orphan(body, reason) for body in objects if (reason := _find_reason(body, clusters, context))]
     order = list(KINDS)
@@ -194,7 +195,10 @@ def _find_component_reason(body: Mapping[str, Any], component: str, cluster: Clu
 
 
 def get_pod_name(body: Mapping[str, Any]) -> str:
-    """Return the name of the member's Pod that a Pod, Service or volume belongs to, or "" for shared objects."""
+    """Return the name of the member's Pod that a Pod, Service or volume belongs to, or "" for shared objects.
+
+    The result is also "" for other kinds. For a volume without the labels of KubeBlocks, it is the name of the claim.
+    """
     metadata = body["metadata"]
     kind = body["kind"]
     if kind == "Pod":

@@ -63,7 +63,7 @@ def find_members(database: Database, objects: Objects) -> list[FoundMember]:
 
 
 def find_misfits(database: Database, found: Sequence[FoundMember]) -> list[str]:
-    """Return the reasons why a Cluster must not be created for existing members, or an empty list if it may.
+    """Return a line for each reason why a Cluster must not be created for existing members, or an empty list.
 
     ``database`` describes the Cluster that would be created, and ``found`` lists the members that exist. A member must
     not be in another context than the placement says, or be superfluous, and more than half of the members must exist.

@@ -218,7 +218,10 @@ def _lacks_only_pods(returning: ReturningContext) -> bool:
 
 
 def _check_verdict(context: str, returning: ReturningContext) -> list[Finding]:
-    """Return refusals unless the context has responded for a whole window, also to a Pod of the control plane."""
+    """Return refusals unless the context has responded for a whole window, also to a Pod of the control plane.
+
+    The verdict must be ALIVE, unless the members of the context only lack their Pods.
+    """
     findings: list[Finding] = []
     answers = returning.verdict == Health.ALIVE or _lacks_only_pods(returning)
     if not answers or not returning.is_stable:
@@ -318,7 +321,8 @@ def _check_reported_orphans(context: str, returning: ReturningContext) -> list[F
 def _check_deletion(context: str, returning: ReturningContext, allowed: Collection[str]) -> list[Finding]:
     """Return refusals to delete orphans while another context does not respond, or a volume is not named.
 
-    ``allowed`` names the PersistentVolumeClaims that may be deleted.
+    ``allowed`` names the PersistentVolumeClaims that may be deleted, as ``namespace/name`` with or without the kind in
+    front.
     """
     findings: list[Finding] = []
     if returning.orphans and not returning.all_contexts_answered:
@@ -371,7 +375,8 @@ def _check_members(context: str, returning: ReturningContext) -> list[Finding]:
 def _check_old_volumes(returning: Mapping[str, ReturningContext]) -> list[Finding]:
     """Return refusals if enough members to form a quorum would start with old data at the same time.
 
-    Such members were given up in a restore. The operator creates their Pods again, with their old volumes.
+    Such members have the state ``UNLISTED``, as after a restore that gave them up. The operator creates their Pods
+    again, with their old volumes. Members are counted across all returning contexts, and each of them gets a refusal.
     """
     members = [(context, each) for context, state in returning.items() for each in state.members]
     old = [(context, member) for context, member in members if member.state == ReturnState.UNLISTED]

@@ -206,7 +206,11 @@ class Archive:
         return number - 1
 
     def find_end(self, base: Base) -> int:
-        """Return the latest time that a restore of this base backup can reach with the archived WAL."""
+        """Return the latest time that a restore of this base backup can reach with the archived WAL.
+
+        The time is in seconds since the epoch. It is when the last segment before a hole was written, and never earlier
+        than the end of the backup.
+        """
         last = self.find_last(base)
         return max(base.ended, min(self.copies[self.segments[last]]).written if last >= base.next_segment else 0)
 
@@ -221,12 +225,19 @@ class Archive:
 
     @property
     def latest(self) -> int:
-        """Return when the store last received a WAL file or a complete base backup, or 0 if it has neither."""
+        """Return when the store last received a WAL file or a complete base backup, or 0 if it has neither.
+
+        The time is in seconds since the epoch, by the clock of the store.
+        """
         stored = [seconds for path, seconds in self.objects.items() if path.startswith(("wal/", "done/"))]
         return max(stored, default=0)
 
     def list_spans(self) -> list[tuple[int, int]]:
-        """Return the periods to which the archive can be restored, each as its first and its last time."""
+        """Return the periods to which the archive can be restored, each as its first and its last time.
+
+        The times are in seconds since the epoch. The oldest period comes first, and periods that overlap are merged.
+        The list is empty without a base backup.
+        """
         spans: list[tuple[int, int]] = []
         for base in self.bases:
             if spans and base.ended <= spans[-1][1]:
@@ -264,9 +275,10 @@ class Archive:
         return not self.is_whole or self.bases[-1].ended < now - (now - 3600 * hour) % DAY
 
     def limit_time(self, now: float, new: Base) -> float:
-        """Return the earlier of a member's time and the time at which the store has received a new backup.
+        """Return the earlier of ``now`` and the time at which the store received the base backup ``new``.
 
-        One clock that is ahead must not make all backups look old. If the store does not list the backup, return 0.
+        Both times are in seconds since the epoch. The result is 0 if the store does not list that backup. One clock
+        that is ahead must not make all backups look old.
         """
         return min(now, self.objects.get(new.mark, 0))
 

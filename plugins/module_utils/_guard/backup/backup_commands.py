@@ -95,14 +95,22 @@ def list_archives(folder: str) -> dict[str, Any]:
 
 
 def _describe(whole: Archive, part: Archive) -> dict[str, Any]:
-    """Return the restorable periods of a part of an archive, and the timeline and last segment of the whole."""
+    """Return a dictionary that says what can be restored from ``part``, which is all or a part of ``whole``.
+
+    ``spans`` lists the restorable periods of the part. ``is_whole`` is only True if the part is the whole archive, and
+    can be restored to its end. ``timeline`` and ``last`` are the latest timeline of the whole archive, and the number
+    of its last WAL segment, or -1 if it has none.
+    """
     is_whole = part is whole and whole.is_whole
     end = {"timeline": whole.timeline, "last": max(whole.segments, default=-1)}
     return {"spans": part.list_spans(), "is_whole": is_whole, **end}
 
 
 def _list_used(folder: str) -> list[Store]:
-    """Return the archives in this folder to which a database has written. That needs no key."""
+    """Return a ``Store`` for each archive in this folder that has a WAL file or a complete base backup.
+
+    That needs no encryption key.
+    """
     stores = [Store(each) for each in Store(folder, 30).list_folders()]
     return [each for each in stores if each.list_objects("done/") or each.list_objects("wal/")]
 
@@ -113,7 +121,8 @@ def describe(folder: str, target: float | None) -> dict[str, Any]:
     ``archives`` maps the folder of each archive to its ``spans`` (the restorable periods), ``is_whole``, ``timeline``
     and ``last`` (the number of its last WAL segment). An archive that cannot be read has only an ``error``, for example
     if it has another key. With a ``target`` time, the periods are those of the part of the archive that a restore to
-    that time would use.
+    that time would use. Times are in seconds since the epoch. An archive with neither WAL nor a base backup is left
+    out.
     """
     archives = {}
     for store in _list_used(folder):

@@ -106,7 +106,11 @@ def _list_databases(socket: Path) -> list[RestoredDatabase]:
 
 
 def _unpack(store: Store, path: str) -> None:
-    """Replace the data in the volume by the base backup with this path, and verify it with pg_verifybackup."""
+    """Replace the data in the volume by the base backup with this path, and verify it with pg_verifybackup.
+
+    The files that only apply to the original member, such as ``standby.signal``, are deleted. The data gets no symbolic
+    link. Raises RecoveryError and StoreError.
+    """
     delete_data()
     FILES.mkdir(0o700)
     with suppress(BrokenPipeError), subprocess.Popen(["tar", "-x", "-C", FILES], stdin=subprocess.PIPE) as tar:
@@ -153,7 +157,8 @@ def _run_server(folder: Path) -> Iterator[None]:
     """Start PostgreSQL on the restored data, run the block when it has recovered, and stop the server again.
 
     This server ignores what ALTER SYSTEM has set. After a success, those settings are written back, without the
-    settings for replication, archiving, recovery and read-only transactions.
+    settings for replication, archiving, recovery and read-only transactions. Raises RecoveryError if the server ends
+    before it has recovered, or does not stop cleanly.
     """
     automatic = FILES / "postgresql.auto.conf"
     log = folder / "log"
@@ -175,7 +180,10 @@ def _run_server(folder: Path) -> Iterator[None]:
 
 
 def _unpack_any(store: Store, bases: Sequence[Base]) -> Base:
-    """Unpack the first of these base backups that is not damaged, and return it."""
+    """Replace the data in the volume by the first of these base backups that is not damaged, and return that backup.
+
+    If all fail, the RecoveryError or StoreError of the last one is raised.
+    """
     for base in bases[:-1]:
         try:
             _unpack(store, base.tar)
@@ -190,7 +198,8 @@ def _unpack_any(store: Store, bases: Sequence[Base]) -> Base:
 def _find_stop(source: Source, archive: Archive, base: Base) -> int | None:
     """Return the LSN before which all WAL records are to be replayed, or None for the end of the WAL.
 
-    The search for that LSN deletes the data in the volume.
+    The search for that LSN deletes the data in the volume. The search only runs for a restore that stops at a time.
+    Raises RecoveryError if that time cannot be reached, and StoreError.
     """
     if source.is_to_last or source.target is None:
         return None
@@ -235,7 +244,11 @@ def recover(source: Source, finish: Callable[[Path], object], spare: int = 0) ->
 
 
 def _check_all(socket: Path) -> None:
-    """Roll back all prepared transactions, and run pg_amcheck on all SQL databases of the restored server."""
+    """Roll back all prepared transactions, and run pg_amcheck on all SQL databases of the restored server.
+
+    The extension ``amcheck`` is first dropped with all that depends on it. SQL databases that take no connections are
+    not checked. Raises RecoveryError for damage.
+    """
     for database, name in json.loads(_query(socket, _PREPARED) or "[]"):  # pg_amcheck would wait for their locks
         escaped = re.sub("(..)", r"\\x\1", name)
         _query(socket, f"ROLLBACK PREPARED E'{escaped}'", database)
@@ -281,7 +294,10 @@ def _read_state() -> tuple[dict[str, Any], dict[str, Any]]:
 
 
 def _require_whole(databases: Sequence[RestoredDatabase], accepted: Collection[str]) -> None:
-    """Raise RecoveryError if the time of the restore lies within a DROP DATABASE."""
+    """Raise RecoveryError if a restored SQL database is half dropped, unless its risk is in ``accepted``.
+
+    That happens if the time of the restore lies within a DROP DATABASE. The risk is ``postgresql.half_dropped=OID``.
+    """
     for each in databases:
         risk = f"postgresql.half_dropped={each.oid}"
         if each.is_half_dropped and risk not in accepted:
@@ -292,10 +308,13 @@ def _require_whole(databases: Sequence[RestoredDatabase], accepted: Collection[s
 
 
 def _restore(source: Source, accepted: Collection[str], count: int) -> dict[str, Any]:
-    """Restore this source for Patroni, and return the result to save, which only has ``error`` after a failure.
+    """Replace the data in the volume by a restore of this source for Patroni, and return the result to save.
+
+    After a success, the data has its symbolic link, and the result has ``last_commit``, ``databases`` and ``count``,
+    which is one higher. After a failure, the data is deleted, and the result only has the message ``error``.
 
     ``accepted`` are the IDs of the accepted risks. ``count`` is how often the restore has already worked in this
-    attempt, after which Patroni has given the data up.
+    attempt, after which Patroni has given the data up. From 2 on, the restore fails at once.
     """
     try:
         if count >= _MOST_STARTS:

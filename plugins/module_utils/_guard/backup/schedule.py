@@ -99,7 +99,10 @@ def _upload_base(store: Store) -> Base:
 
 
 def _read_keep_days(store: Store) -> float:
-    """Return for how many days backups are kept. That is 0, which keeps all, unless it was set for this store."""
+    """Return for how many days backups are kept. That is 0, which keeps all, unless it was set for this store.
+
+    The number is a parameter of the local PostgreSQL. Raises ServerError.
+    """
     with closing(Session()) as own:
         days, place = (own.query("SELECT current_setting(%s, true)", name)[0][0] for name in (KEEP_DAYS, KEEP_PLACE))
     return float(days or 0) if place == store.settings["place"] else 0
@@ -175,7 +178,11 @@ class Schedule:
             self._take_if_due(Store(), own, turn)
 
     def _take_if_due(self, store: Store, own: State, turn: int) -> None:
-        """Take a base backup if one is due, none is running, and the ``turn`` members before this one had time."""
+        """Take a base backup if one is due, none is running, and the ``turn`` members before this one had time.
+
+        Each of those members gets a minute. A standby that lags behind the archive takes no backup. This lists the
+        archive in any case, and sets the time of the next listing.
+        """
         archive = survey(store)
         if not archive.is_due(time.time(), store.settings["hour"]):
             BACKUP_ERROR.unlink(missing_ok=True)
@@ -192,7 +199,11 @@ class Schedule:
             self._take(store)
 
     def _take(self, store: Store) -> None:
-        """Take a base backup. If that fails, note the error for ``status``, and wait five minutes for the next."""
+        """Take a base backup, and delete the backups that have expired.
+
+        After a StoreError or a ServerError, this notes the error for ``status``, puts the next attempt off for five
+        minutes, and raises the error again.
+        """
         _logger.info("taking a base backup")
         try:
             base, expired = take(store)

@@ -48,7 +48,10 @@ def _find_first_real(timeline: int, commits: Sequence[Commit]) -> Commit | None:
 
 
 def _find_first_commit(source: Source, archive: Archive, fork: Position) -> Commit | None:
-    """Return the first commit after the failover at ``fork``, or None if the next few segments have none."""
+    """Return the first commit after the failover at ``fork``, or None if the next few segments have none.
+
+    The segments are downloaded into ``pg_wal``. The result is also None if they cannot be downloaded or read.
+    """
     first = fork.lsn // SEGMENT_BYTES
     numbers = [*takewhile(archive.segments.__contains__, range(first, first + _AFTER_FORK))]
     with suppress(StoreError, WalError):  # the restore itself needs none of this WAL
@@ -76,7 +79,11 @@ def _require_clocks_in_order(source: Source, archive: Archive, later: Commit, li
 
 
 def _require_steady_clock(timeline: int, commits: Sequence[Commit], later: Commit, limit: str) -> None:
-    """Raise UnreachableError if a commit up to the time ``limit`` follows the much later commit ``later``."""
+    """Raise UnreachableError if a commit up to the time ``limit`` follows the much later commit ``later``.
+
+    ``later`` is the first commit after the limit. Commits whose times are less than five seconds out of order are
+    accepted. ``limit`` is a text in the format of ``Commit.time``.
+    """
     moment = datetime.fromisoformat(later.time) - timedelta(seconds=_DISORDER_SECONDS)
     latest = min(limit, moment.strftime(wal_files.TIME_FORMAT))
     if found := _find_first_real(timeline, [each for each in commits if each > later and each.time <= latest]):
@@ -87,9 +94,10 @@ def _require_steady_clock(timeline: int, commits: Sequence[Commit], later: Commi
 
 
 def _find_segment_at(archive: Archive, commit: Commit) -> int:
-    """Return the segment that was being written at the time of this commit, by the clock of a member or the store.
+    """Return the number of the segment that was being written at the time of this commit.
 
-    That is a later segment than the one with this commit if the clock of the primary was ahead.
+    The clock of a member or of the store decides, so that is a later segment than the one with this commit if the clock
+    of the primary was ahead. The result is 0 if no archived segment was complete by then.
     """
     moment = datetime.fromisoformat(f"{commit.time}+00:00").timestamp()
     last = -1

@@ -153,7 +153,10 @@ class Store:
         return archive
 
     def _make_archive(self, objects: Mapping[str, int]) -> Archive:
-        """Download the latest history file among these objects, and return the archive that they form."""
+        """Download the latest history file among these objects, and return the archive that they form.
+
+        Without a history file, nothing is downloaded, and the archive is on the timeline 1.
+        """
         history = find_latest_history([*objects])[1]
         return Archive(objects, b"".join(decompress(self.download(history.path))).decode() if history else "")
 

@@ -78,7 +78,8 @@ def push(path: Path) -> int:
 
     A standby first gives the primary eight seconds to upload the file. The code is 0 after a success, 1 if PostgreSQL
     should try again, and ``FATAL`` if the server is stopping. If the waiting WAL fills more than a quarter of the
-    volume, the file is given up and the code is 0, which leaves a hole in the archive.
+    volume, the file is given up and the code is 0, which leaves a hole in the archive. Files such as ``.partial`` and
+    ``.backup`` are not uploaded, and get the code 0. The outcome of an upload is noted for ``status``.
     """
     if not WAL_NAME.fullmatch(path.name):
         return 0  # no restore reads the files .partial and .backup
@@ -132,7 +133,7 @@ def fetch(folder: Path, name: str, path: Path) -> int:
 
     Only the files that the plan in ``folder`` lists are fetched. For any other file the code is 1, which means that it
     is missing. If a listed file cannot be downloaded, the code is ``FATAL``: if the file seemed missing, the recovery
-    would end there with success.
+    would end there with success. A request for a segment after the last one creates the file ``REACHED`` in ``folder``.
     """
     plan = json.loads((folder / PLAN).read_text())
     if name not in plan["files"]:

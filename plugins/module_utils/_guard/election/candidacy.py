@@ -55,7 +55,7 @@ def choose_delay(own: State, others: Sequence[State], holder: str) -> float | No
 
 
 def _choose_courtesy(own: State, voters: Sequence[State]) -> float:
-    """Return the seconds for which this member lets a voter with more WAL take the key first, or 0."""
+    """Return for how many seconds this member lets others take the key first: 1.5 if a voter has more WAL, else 0."""
     return _COURTESY_SECONDS if any(each.position.lsn > own.position.lsn for each in voters) else 0.0
 
 
@@ -97,7 +97,11 @@ class Candidacy:
             self._take_key()
 
     def _read_keys(self) -> None:
-        """Read Patroni's keys from the coordinator, and begin the delay again if the leader key has a new holder."""
+        """Read Patroni's keys from the coordinator, and begin the delay again if the leader key has a new holder.
+
+        The keys are kept in this instance. The member also adopts the failover time from Patroni's dynamic
+        configuration.
+        """
         holder = self._keys.holder
         self._read = time.monotonic()
         self._keys = self._etcd.read()
@@ -137,6 +141,9 @@ class Candidacy:
 
     def _try_election(self, hook_deadline: float = 0) -> None:
         """Hold one round of the election, and promote this member or pass the key to a voter with more WAL.
+
+        A member that may go on alone is promoted without a voter. Any other member does not stand unless a member that
+        can vote has answered lately. If nobody grants a vote, the member keeps the key and its vote for itself.
 
         Only the holder of the leader key does this, or two candidates would outbid each other. ``hook_deadline`` is the
         time on the monotonic clock until which the promotion waits for Patroni's hook.

@@ -126,7 +126,7 @@ def is_candidate(own: State) -> bool:
 
 
 def make_own_vote(own: State, others: Sequence[State]) -> Vote:
-    """Return the vote with which this member stands for election.
+    """Return the vote for itself with which this member stands for election.
 
     A candidate keeps its present vote while it can still win with that number. Otherwise the vote has a higher number
     than this member and ``others`` have used.
@@ -180,6 +180,7 @@ def is_on_history(position: Position, primary: State) -> bool:
     """Check whether a position in the WAL is a part of this primary's history.
 
     Only then may a standby at that position stream. Otherwise it would confirm commits with the position of other WAL.
+    ``position`` must be on the primary's timeline or on an ancestor of it, and not past the end of that timeline there.
     """
     if position.timeline == primary.position.timeline:
         return position.lsn <= primary.position.lsn
@@ -199,7 +200,7 @@ def must_step_down(own: State, others: Sequence[State]) -> bool:
 
 
 def choose_lone_number(*known: int) -> int:
-    """Return the timeline for a member that goes on alone, which is far above all known timelines.
+    """Return the timeline for a member that goes on alone, which is 100 above the highest known timeline.
 
     ``known`` are the member's own numbers, and the highest number that any member has used to go on alone. A member
     that went on alone earlier and returns must be behind, and only the control plane remembers its number.

@@ -99,7 +99,12 @@ class Contact(NamedTuple):
 
 
 def is_given_up(contact: Contact, failover_seconds: float) -> bool:
-    """Decide whether a replica counts its primary as lost. A failover needs both replicas to say so."""
+    """Decide whether a replica counts its primary as lost. A failover needs both replicas to say so.
+
+    That is so if the replica does not stream, and the primary's guard has not answered for ``failover_seconds``. It is
+    also so if that guard has not answered for 20 seconds despite a stream, or if the primary's disk or the replica has
+    made no progress for 10 seconds. A longer ``failover_seconds`` replaces these two times.
+    """
     patience = max(failover_seconds, STALL_SECONDS)
     if contact.said and contact.said.progress.stalled > patience and contact.idle > failover_seconds:
         return True
@@ -129,19 +134,25 @@ def _is_streaming(contact: Contact, failover_seconds: float) -> bool:
 
 
 def is_writable(primary: State) -> bool:
-    """Decide whether this primary completes commits."""
+    """Decide whether this primary completes commits.
+
+    The primary must not be read-only, and must have waited less than ten seconds for its disk and for a replica.
+    """
     return primary.is_serving and max(primary.progress.stalled, primary.progress.waiting) < STALL_SECONDS
 
 
 def is_source(state: State) -> bool:
-    """Decide whether this member can be the source of a copy or a rewind. Neither ends while its disk hangs."""
+    """Decide whether a member can be the source of a copy or a rewind, neither of which ends while its disk hangs.
+
+    The member must be the elected primary, and must have waited at most ten seconds for its disk.
+    """
     return election.is_winner(state) and state.progress.stalled <= STALL_SECONDS
 
 
 def is_missed(own: State, others: Sequence[State]) -> bool:
     """Decide whether this member's server is stopped although it has data, while another member needs its vote.
 
-    The server of the other member may be stopped too.
+    Another member needs the vote if it has no working primary, and either can vote or has a vote and is stopped too.
     """
     voters = [each for each in others if election.can_vote(each) or (each.vote and each.role == STOPPED)]
     return own.role == STOPPED and any(not each.has_primary for each in voters)
@@ -163,7 +174,12 @@ class Patience(NamedTuple):
         return self.failed_checks > self.allowed_checks
 
     def count_check(self, others: Sequence[State], *, is_serving: bool, is_kept_stopped: bool) -> Patience:
-        """Return the patience after one more check. ``is_serving`` and ``is_kept_stopped`` describe the own server."""
+        """Return a new patience that counts one more check. This patience is not changed.
+
+        The count of failed checks grows if ``is_kept_stopped``, and is 0 otherwise. It begins again once the patience
+        is over. The allowed checks are reset if the own server ``is_serving``, or if the primaries among ``others``
+        have changed: to 16 if a primary could rewind this member, and otherwise to 4.
+        """
         sources = frozenset(each.vote for each in others if is_source(each))
         allowed_checks = self.allowed_checks
         if is_serving or sources != self.sources:  # what was slow before no longer matters
@@ -182,9 +198,12 @@ class Patience(NamedTuple):
 def list_routes(own: State, others: Sequence[State], *, is_cut_off: bool) -> list[str]:
     """Return the routes, ``read`` and ``write``, on which the proxies may send new clients to this member.
 
+    A standby that answers queries has ``read``, and so has an elected primary that need not step down. That primary
+    also has ``write`` while its commits are confirmed, unless ``is_cut_off`` says that neither a guard nor a replica
+    has just been heard. Any other member has no route.
+
     Sessions that exist do not depend on the routes. A request to cancel is a new connection too. It must not reach a
-    commit that no replica confirms, because PostgreSQL would report that commit as done. ``is_cut_off`` says that
-    neither a guard nor a replica has just been heard.
+    commit that no replica confirms, because PostgreSQL would report that commit as done.
     """
     if not election.is_winner(own) or election.must_step_down(own, others):
         return [READ] if own.role == election.STANDBY else []

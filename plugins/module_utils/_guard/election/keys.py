@@ -59,7 +59,11 @@ class Etcd:
         self._peers, self._token = peers, ""
 
     def read(self) -> Keys:
-        """Read the leader key, the dynamic configuration and the leases of the members in one transaction."""
+        """Return the holder of the leader key, the dynamic configuration and the members' leases, in one transaction.
+
+        The holder is "" if there is no leader key, and the settings are empty if they are missing or invalid. A member
+        without a lease is left out of ``leases``.
+        """
         members = list_siblings(get_name())
         names = ["leader", "config", *(f"members/{each}" for each in members)]
         ranges = [{"request_range": {"key": _get_key(name)}} for name in names]
@@ -74,7 +78,7 @@ class Etcd:
         return Keys(holder, int(leader.get("mod_revision", 0)), settings, leases)
 
     def give_leader_key(self, member: str, seen: Keys) -> bool:
-        """Give the leader key to this member, under the lease of its Patroni, and return whether that worked.
+        """Give the leader key to ``member``, under the lease of its Patroni, and return whether that worked.
 
         Returns False if the key has changed since ``seen`` was read, or if that Patroni has no lease. Deleting the key
         would leave the choice to Patroni, which may find nobody. With a new lease, Patroni would have to write the key
@@ -95,7 +99,8 @@ class Etcd:
         """Call a method of etcd at one etcd member after the other, and return the first successful answer.
 
         The etcd member in this cluster is asked first. No etcd member is asked in a cluster whose guard does not
-        answer.
+        answer. The answer is decoded from JSON. Raises ConnectionError with the problem of each etcd member if none
+        succeeds.
         """
         problems = []
         for host, neighbour in list_etcd_hosts().items():
@@ -109,7 +114,11 @@ class Etcd:
         raise ConnectionError(f"cannot call {method} of etcd: {'; '.join(problems)}")
 
     def _call_host(self, host: str, method: str, request: Mapping[str, Any]) -> Any:
-        """Call a method at one etcd member, and try again after an election in etcd or after a new login."""
+        """Call a method at one etcd member, and return its decoded JSON answer.
+
+        The call is repeated once after an election in etcd, and once after a new login, whose token is kept. Raises
+        OSError unless the last status is 200.
+        """
         status, answer = send(host, f"/v3/{method}", request, self._token, 3.0)
         # etcd answers this if it has just elected a new leader. The next member may be the old one, which is lost.
         if status == HTTPStatus.SERVICE_UNAVAILABLE:

@@ -112,7 +112,11 @@ class Member:
 
     @contextmanager
     def _decide(self) -> Iterator[State]:
-        """Take the lock for one decision, observe the server again, and yield the member's state for that decision."""
+        """Take the lock for one decision, observe the server again, and yield the member's state for that decision.
+
+        The state only has the five fields that the rules of the election read. Raises ServerError if the lock is not
+        free within five seconds.
+        """
         if not self._lock.acquire(timeout=_TURN_SECONDS):
             raise ServerError("the volume or PostgreSQL does not answer")
         try:
@@ -154,7 +158,10 @@ class Member:
         return self.server.read_final_position()
 
     def is_blocked(self) -> bool:
-        """Check whether this standby neither streams nor replays, although there is a primary."""
+        """Check whether this standby has neither streamed nor replayed for over two seconds, despite a primary.
+
+        The answer is as of the last call of ``adjust``.
+        """
         return self._blocked > _BRIEF_SECONDS
 
     def adjust(self, *, may_help: bool = False) -> None:
@@ -203,7 +210,9 @@ class Member:
     def _follow(self, own: State, primary: State, vote: Vote, *, may_help: bool) -> None:
         """Vote for the elected primary, and give PostgreSQL the passwords to copy and to stream when that is safe.
 
-        With ``may_help``, a standby that is blocked is also restarted or copied again.
+        The password for copies is deleted while the primary's disk hangs, or while a rewind is put off. On a standby
+        that does not stream, sessions that hold up the replay are ended. With ``may_help``, a standby that is blocked
+        is also restarted or copied again.
         """
         self._cast(vote)
         if self._is_rewind_put_off or not health.is_source(primary):
@@ -227,7 +236,8 @@ class Member:
     def _may_stream(self, own: State, primary: State) -> bool:
         """Check whether this member's WAL is a part of the primary's history, so that the member may stream.
 
-        A standby that has heard of a timeline outside of that history is restarted.
+        The check ends the WAL receiver of a standby, and the result is False while its final position is not certain. A
+        standby that has heard of a timeline outside of that history is restarted, and gets False too.
         """
         if own.role == STARTING:
             # After a copy or a rewind, PostgreSQL needs WAL before its data is whole.
@@ -250,7 +260,11 @@ class Member:
         return bool(needed.timeline) and not wal_files.has_record_after(needed)
 
     def _help_to_stream(self, own: State, primary: State) -> None:
-        """Restart a member that neither streams nor replays, or ask for new data, where Patroni does not do so."""
+        """Restart a member that neither streams nor replays, or ask for new data, where Patroni does not do so.
+
+        A new copy is requested if the WAL that the member needs is gone. Most cases only apply after the member has
+        been blocked for 12 or 30 seconds, so a call may do nothing.
+        """
         may_stream = STREAM_PASSWORD.exists()
         if self._blocked > _RESTART_SECONDS and may_stream and self._is_too_far_behind(own, primary):
             self._request_copy("the primary no longer has the WAL that it needs")
@@ -264,7 +278,10 @@ class Member:
             self._restart("it does not stream")
 
     def _is_too_far_behind(self, own: State, primary: State) -> bool:
-        """Check whether the primary no longer has the WAL that this member needs, and it may be copied again now."""
+        """Check whether the primary no longer has the WAL that this member needs, and it may be copied again now.
+
+        The result is False if the end of this member's WAL is unknown, or if the other replica must be copied first.
+        """
         position = None
         if own.role != STARTING:
             position = self.server.read_end_of_wal()
@@ -315,7 +332,9 @@ class Member:
     def stand(self) -> Candidate | None:
         """Cast this member's vote for itself, stop streaming, and return it as a candidate with its final position.
 
-        Returns None if the member cannot be promoted yet.
+        Returns None, and changes nothing, if the member is no standby or has no vote yet. Also returns None, but with
+        the vote cast, if its final position is not certain yet, or if it must first be restarted: see
+        ``_make_candidate``.
         """
         with self._decide() as own:
             if own.role not in STANDBYS or own.vote is None:
@@ -324,9 +343,10 @@ class Member:
             return self._make_candidate()
 
     def _make_candidate(self) -> Candidate | None:
-        """Return this member as a candidate with its final position, or None if it cannot be promoted yet.
+        """Stop streaming, and return this member as a candidate with its final position, or None if it is not ready.
 
-        A standby that has heard of a timeline that it has not reached is restarted.
+        The result is None while that position is not certain. A standby that has heard of a timeline that it has not
+        reached is restarted, and gets None too.
         """
         position = self._read_final_position()
         if position is None or self._vote is None:
@@ -378,7 +398,11 @@ class Member:
         server.promote(winner.run, winner.number)
 
     def _finish_promotion(self, winner: Candidate, others: Sequence[State]) -> None:
-        """Push a promotion on that has not ended yet, or restart the standby if a later election has begun."""
+        """Ask PostgreSQL again to promote, or restart the standby if one of ``others`` has voted for a later timeline.
+
+        Sessions that hold up the replay are ended. This does not wait for the promotion, and does nothing while the
+        server is stopping.
+        """
         if self.server.seen.role not in STANDBYS:
             return  # it is stopping
         if any(each.number > winner.number for each in others):
@@ -397,9 +421,9 @@ def _read_won() -> Candidate | None:
 
 
 def _add_timeline(own: State) -> State:
-    """Return the state of a standby with the highest timeline of which it has heard, and any other unchanged.
+    """Return a standby's state with the timeline of its position set to the highest that has a history file.
 
-    A standby must never try to win that timeline.
+    A standby must never try to win that timeline. The state of a member that is no standby is returned unchanged.
     """
     if own.role not in STANDBYS:
         return own

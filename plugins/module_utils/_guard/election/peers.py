@@ -109,7 +109,7 @@ class Link:
         return connection
 
     def is_old(self) -> bool:
-        """Check whether this connection was made more than four seconds ago, and so should not be used again."""
+        """Check whether this object was created more than four seconds ago, and so should not be used again."""
         return time.monotonic() - self._opened > _LINK_SECONDS
 
     def close(self) -> None:
@@ -119,7 +119,10 @@ class Link:
 
 
 def _ask_for_vote(voter: str, number: int) -> Any:
-    """Ask one guard to vote for this member for the timeline ``number``, and return its position or None."""
+    """Ask one guard to vote for this member for the timeline ``number``, and return its position or None.
+
+    The position is the list ``[timeline, lsn]``. None means that the guard has refused, or has not answered.
+    """
     with closing(Link(voter)) as link:
         return link.ask("vote", number=number, candidate=get_name())
 
@@ -157,7 +160,8 @@ def ask_others() -> list[State]:
 def ask_for_votes(voters: Sequence[str], number: int) -> Iterator[tuple[str, Position]]:
     """Ask these members in parallel to vote for this member for the timeline ``number``.
 
-    Yields the name and the final WAL position of each voter that agrees, as the answers arrive.
+    Yields the name and the final WAL position of each voter that agrees, as the answers arrive. A voter that refuses or
+    does not answer is left out. ``voters`` must not be empty.
     """
     pool = ThreadPoolExecutor(len(voters))
     futures = {pool.submit(_ask_for_vote, name, number): name for name in voters}
@@ -217,7 +221,11 @@ class Peers:
             self._accept(name, asked, parse_state(answer))
 
     def _accept(self, name: str, asked: float, state: State) -> None:
-        """Note that a guard has answered, and keep its state unless a later question was answered already."""
+        """Note that a guard has answered, and keep its state unless a later question was answered already.
+
+        ``asked`` is when the question was sent, on the monotonic clock. ``on_news`` is called if the member has a new
+        role, or counts other members as unreachable than before.
+        """
         with self._lock:
             self._missed[name] = self._turns[name] = 0
             last_asked, last = self._answers.get(name, (float("-inf"), state))
@@ -233,7 +241,10 @@ class Peers:
             return [state for _asked, state in self._answers.values()]
 
     def list_recent(self) -> list[State]:
-        """Return the last state of each other member whose guard has missed fewer than six questions in a row."""
+        """Return the last state of each other member whose guard has missed fewer than six questions in a row.
+
+        A member whose guard has never answered is left out.
+        """
         return [state for state in self.list_known() if self._missed[state.name] < _RECENT_PROBES]
 
     def list_unreachable(self, seconds: float) -> list[str]:
@@ -241,9 +252,17 @@ class Peers:
         return [name for name in self._missed if self.count_unanswered(name) > seconds]
 
     def count_unanswered(self, name: str) -> float:
-        """Return the seconds for which the guard of this member has been asked in vain."""
+        """Return the seconds for which the guard of this member has been asked in vain.
+
+        The time is counted in open or failed questions, each as ``PROBE_SECONDS``. The result is 0 after an answer, and
+        for a name that is not that of another member.
+        """
         return self._missed.get(name, 0) * PROBE_SECONDS
 
     def count_unheard(self, name: str) -> float:
-        """Return the seconds since this member's guard last answered, including a probe that did not ask it."""
+        """Return the seconds since this member's guard last answered, counted in calls of ``probe``.
+
+        Unlike in ``count_unanswered``, the calls that did not ask that guard count too. The result is 0 for a name that
+        is not that of another member.
+        """
         return self._turns.get(name, 0) * PROBE_SECONDS

@@ -37,7 +37,10 @@ def _log(text: str) -> None:
 
 
 def _is_dismissed(began: float) -> bool:
-    """Check whether a playbook is stopping this member. ``began`` is when this hook began, since the epoch."""
+    """Check whether a playbook is stopping this member. ``began`` is when this hook began, since the epoch.
+
+    That is so if a playbook holds the member stopped, or has dismissed it no earlier than a minute before ``began``.
+    """
     with suppress(FileNotFoundError):
         if DISMISSED.stat().st_mtime > began - _DISMISSAL_SECONDS:
             return True
@@ -45,7 +48,10 @@ def _is_dismissed(began: float) -> bool:
 
 
 def _has_failed_probe() -> bool:
-    """Check whether Patroni fails its liveness probe, because the kubelet also runs this hook before a restart."""
+    """Wait up to five seconds for Patroni to pass its liveness probe, and return True if it does not.
+
+    The kubelet also runs this hook before it restarts a container whose probe has failed.
+    """
     end = time.monotonic() + _PATRONI_SECONDS
     while not patroni_api.is_alive():
         if time.monotonic() > end:
@@ -55,7 +61,11 @@ def _has_failed_probe() -> bool:
 
 
 def _may_switch_over() -> bool:
-    """Check that a switchover would succeed at once, because the poolers pause for it. Raises OSError."""
+    """Check that a switchover would succeed at once, because the poolers pause for it.
+
+    This member must have the leader key, Patroni must not be paused, and both replicas must stream. This waits up to
+    three seconds for them to replay the present WAL. Raises OSError and ValueError.
+    """
     keys = Etcd(Peers()).read()
     if keys.is_paused or keys.holder != get_name():
         return False
@@ -64,7 +74,11 @@ def _may_switch_over() -> bool:
 
 
 def _hand_over() -> bool:
-    """Ask Patroni for a switchover if one is possible, and return whether it was asked."""
+    """Ask Patroni for a switchover if one is possible, and return whether it was asked.
+
+    The poolers pause meanwhile, and this waits up to 30 seconds for Patroni's answer. The result is also True if the
+    switchover has failed.
+    """
     try:
         if not _may_switch_over():
             return False

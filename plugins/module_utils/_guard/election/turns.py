@@ -28,7 +28,11 @@ class Step(Enum):
 
 
 def can_do_without(own: State, others: Sequence[State]) -> bool:
-    """Decide whether the two other members would go on taking commits, after a switchover if this one leads."""
+    """Decide whether the two other members would go on taking commits, after a switchover if this one leads.
+
+    The result is False unless ``others`` has both members, and there is an elected primary. Each of the two must be a
+    primary that completes commits, or a replica that streams from the primary and lags by at most 16 MiB.
+    """
     primary = max(filter(is_winner, [own, *others]), key=lambda each: each.number, default=None)
     if primary is None or len(others) < MEMBERS - 1:
         return False
@@ -43,7 +47,11 @@ def can_do_without(own: State, others: Sequence[State]) -> bool:
 
 
 def is_of_use(own: State, others: Sequence[State]) -> bool:
-    """Decide whether this member serves, or could take part in an election that is due."""
+    """Decide whether this member serves, or could take part in an election that is due.
+
+    A primary serves unless it is read-only, and a standby serves while it streams. An election is due if ``others`` is
+    not empty, and has no elected primary.
+    """
     is_election_due = bool(others) and not any(map(is_winner, others))
     return own.is_serving or (can_vote(own) and is_election_due)
 
@@ -57,7 +65,12 @@ def _rank(member: State) -> tuple[bool, str]:
 
 
 def choose_step(own: State, others: Sequence[State]) -> Step:
-    """Decide the next step of a member that is evicted. ``others`` must have been asked after ``own`` was read."""
+    """Decide the next step of a member that is evicted. ``others`` must have been asked after ``own`` was read.
+
+    The step is ``WITHDRAW`` if the others cannot do without this member, or if a member that comes first is leaving
+    too. Otherwise it is ``ANNOUNCE`` until the member has announced its stop, ``WAIT`` while another member is leaving,
+    and then ``HAND_OVER`` for a primary and ``LEAVE`` for a replica.
+    """
     leaving = [each for each in others if each.is_leaving]
     if not can_do_without(own, others) or any(_rank(each) < _rank(own) for each in leaving):
         return Step.WITHDRAW

@@ -39,7 +39,10 @@ def send(host: str, path: str, body: Any = None, authorization: str = "", second
 
 
 def answers(host: str, path: str, seconds: float) -> bool:
-    """Check whether a GET of this path at the local Patroni or an etcd member is answered with status 200."""
+    """Check whether a GET of this path at the local Patroni or an etcd member is answered with status 200.
+
+    ``host`` is ``HOST:PORT``. An error, or no answer within ``seconds``, counts as no.
+    """
     with suppress(OSError):
         return send(host, path, seconds=seconds)[0] == 200
     return False

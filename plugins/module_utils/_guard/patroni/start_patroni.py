@@ -104,7 +104,8 @@ def _await_start(failed_host: str) -> tuple[State, str]:
     """Wait until the volume allows a start and an etcd member is healthy. Return the member's state and etcd's hosts.
 
     Without etcd, Patroni would end with an exception, and the container with it. After a few such ends, the kubelet
-    waits five minutes before each start, so the member would stay away for that long after etcd has returned.
+    waits five minutes before each start, so the member would stay away for that long after etcd has returned. The hosts
+    are a value for ``PATRONI_ETCD3_HOSTS``: see ``order_etcd_hosts``. The wait has no time limit.
     """
     sys.stderr.write("Patroni starts when this volume has data, or when both other guards have answered\n")
     logged = ""
@@ -119,11 +120,12 @@ def _await_start(failed_host: str) -> tuple[State, str]:
 
 
 def _prepare_creation() -> None:
-    """Give Patroni an empty data directory for a new database, and clean up after an interrupted creation.
+    """Delete this member's data, and give Patroni an empty data directory for a new database.
 
     An interrupted creation has left data that no member has copied, and the key ``initialize``, with which Patroni does
-    not begin again. Without such data the key stays: if all three volumes are lost, no empty database must take their
-    place. The key is also deleted for a restore, which has no data for a while.
+    not begin again. So that key is deleted from the coordinator, for which this waits without a time limit. Without
+    such data the key stays: if all three volumes are lost, no empty database must take their place. The key is also
+    deleted for a restore, which has no data for a while.
     """
     while any(FILES.glob("*")) or RESTORE_SOURCE.exists():
         try:
@@ -215,7 +217,8 @@ def _stay_held() -> None:
 def main(failed_host: str = "") -> None:
     """Wait until the member may start, patch Patroni, write its configuration file, and run it.
 
-    ``failed_host`` is the etcd member at which the previous Patroni could not log in, as ``HOST:PORT``.
+    ``failed_host`` is the etcd member at which the previous Patroni could not log in, as ``HOST:PORT``. If this member
+    is the one that creates the database, any data on its volume is deleted first.
     """
     faulthandler.register(signal.SIGQUIT)  # see launcher.py
     _stay_held()

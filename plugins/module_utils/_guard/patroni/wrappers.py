@@ -64,7 +64,11 @@ def run_postgres(arguments: Sequence[str]) -> int:
 
 
 def _prepare_start() -> None:
-    """Repair the WAL of a standby. If that fails, PostgreSQL says best what is wrong with its files."""
+    """Repair ``pg_wal`` before a standby starts, and do nothing if the data is not that of a standby.
+
+    See ``wal_files.prepare_start``. A failure is only logged, because PostgreSQL says best what is wrong with its
+    files.
+    """
     from .. import wal_files
 
     with lock_starts():
@@ -76,7 +80,10 @@ def _prepare_start() -> None:
 
 
 def run_control(arguments: Sequence[str]) -> int:
-    """Run pg_ctl, unless it would promote. Only the guard does that, so no mistake of Patroni can make a primary."""
+    """Replace this process by pg_ctl, or return 1 if the arguments ask for a promotion.
+
+    Only the guard promotes, so no mistake of Patroni can make a primary.
+    """
     if "promote" in arguments:
         sys.stderr.write("not run: only the guard promotes PostgreSQL\n")
         return 1
@@ -88,6 +95,7 @@ def run_rewind(arguments: Sequence[str]) -> int:
 
     Returns 1 at once if there is no whole data, or if the guard allows no rewind. The symbolic link is only created
     again if pg_rewind has succeeded, or has failed before it changed a file. Otherwise the member counts as empty.
+    Without ``-D`` in the arguments, Patroni only asks whether the program exists, and pg_rewind replaces this process.
     """
     if "-D" not in arguments:  # Patroni only asks whether it exists
         _become("pg_rewind", arguments)

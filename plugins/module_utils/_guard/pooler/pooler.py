@@ -73,7 +73,8 @@ def _connect(seconds: float) -> Any:
 def _await_request(connection: Any) -> None:
     """Take the shared advisory lock, and wait for the notification that the primary is about to stop.
 
-    Each user can send a notification, so only a notification from the user postgres counts.
+    Each user can send a notification, so only a notification from the user postgres counts. The wait has no time limit.
+    Raises an error of psycopg2 if the connection ends.
     """
     cursor = connection.cursor()
     cursor.execute(f"LISTEN {HOLD_CHANNEL}; SELECT pg_advisory_lock_shared({HOLD_LOCK})")
@@ -126,11 +127,11 @@ def _follow_primary(pgbouncer: subprocess.Popen[bytes]) -> None:
 
 
 def _update_peers(relays: Relays) -> str:
-    """Open a relay to each pooler, and return the settings that name them. Raises OSError.
+    """Open a relay to each pooler in this cluster, close all others, and return PgBouncer's settings for its peers.
 
-    A request to cancel a query can reach any pooler behind the Service, which passes it on by the ID in its key.
-    Pods of a Deployment have no numbers, so the IDs come from their addresses. This continues the last section of the
-    configuration: a second one of that name would undo the first.
+    A request to cancel a query can reach any pooler behind the Service, which passes it on by the ID in its key. Pods
+    of a Deployment have no numbers, so the IDs come from their addresses. This continues the last section of the
+    configuration: a second one of that name would undo the first. Raises OSError.
     """
     own = os.environ["POD_IP"]
     others = list[str]()
@@ -144,7 +145,10 @@ def _update_peers(relays: Relays) -> str:
 
 
 def _is_accepted(password: str) -> bool:
-    """Check whether the primary lets the pooler's account log in with this password."""
+    """Check whether the primary lets the pooler's account log in with this password.
+
+    A primary that cannot be reached counts as a refusal.
+    """
     connection = _try_connection(password)
     if connection:
         connection.close()
@@ -152,10 +156,10 @@ def _is_accepted(password: str) -> bool:
 
 
 def _update_files(relays: Relays) -> str:
-    """Write PgBouncer's files with its password, pool size and peers, and return all that needs a reload.
+    """Write PgBouncer's files with its password, pool size and peers, and return their contents as one text.
 
-    The result also has the certificates, so it changes whenever PgBouncer must reload. Raises OSError while a Secret is
-    being replaced.
+    The text also has the certificates, so it changes whenever PgBouncer must reload. The relays to the peers are
+    updated too. Raises OSError while a Secret is being replaced.
     """
     choose_password(POOLER, _is_accepted)
     password = get_password(POOLER).replace('"', '""')

@@ -18,7 +18,8 @@ def get_context_views(view: MemberView, database: Database) -> dict[str, Reachab
     """Return for each context whether one member's Pod reaches its API server and its members.
 
     The keys of each entry are ``api`` and ``data``. ``data`` is True if at least one member in the context was reached.
-    A member that reaches no other member and has no quorum is isolated itself, so ``data`` is then None.
+    A member that reaches no other member and has no quorum is isolated itself, so ``data`` is then None. Either value
+    is also None if the member did not check it.
     """
     is_isolated = not view["reads"] and not any(view["peers"].values())
     contexts: dict[str, Reachability] = {
@@ -65,5 +66,8 @@ def merge_member_views(views: Mapping[str, MemberView], database: Database) -> l
 
 
 def _is_healthy(view: MemberView | None, cluster_id: str) -> bool:
-    """Return whether a member answered, made a linearizable read, and belongs to the database with this id."""
+    """Return whether a member answered, could read with a quorum, and belongs to the database with this id.
+
+    ``view`` is None for a member that did not answer, and the result is then False.
+    """
     return bool(view and view["reads"] and view["cluster_id"] == cluster_id)

@@ -149,7 +149,11 @@ def is_isolated(sample: Sample, contexts: Collection[str]) -> bool:
 def _interpret_sample(
     context: str, sample: Sample, contexts: Collection[str], control: str, *, has_members: bool
 ) -> Health:
-    """Return the verdict on a context that a single sample suggests."""
+    """Return the verdict on a context that a single sample suggests.
+
+    The result is UNKNOWN if the vantages disagree or have not checked enough. Any verdict but ALIVE is replaced by
+    OBSERVER_ISOLATED if this host reaches no majority of the API servers.
+    """
     views = sample["views"]
     api = _combine_answers(_get_api_answers(context, views, control))
     data = _combine_answers(
@@ -166,8 +170,8 @@ def _interpret_sample(
 def _get_api_answers(context: str, views: Mapping[str, Mapping[str, Reachability]], control: str) -> list[bool | None]:
     """Return the answers of the vantages to whether they reach a context's API server.
 
-    Often only this host and the control plane are allowed to reach it. If both do, the result is a single True, even if
-    members elsewhere do not reach it.
+    An answer is None if the vantage did not check. Often only this host and the control plane are allowed to reach it.
+    If both do, the result is a single True, even if members elsewhere do not reach it.
     """
     answers = {vantage: view[context]["api"] for vantage, view in views.items() if context in view}
     return [True] if answers.get(HOST) and answers.get(control) else [*answers.values()]

@@ -105,7 +105,8 @@ def check_control_plane(control_uid: str, named_uids: Mapping[str, str], *, reco
     """Return a fatal finding for each data plane that belongs to another control plane.
 
     ``named_uids`` maps each data plane to the UID in the annotation of the operator's namespace there, or to "" if
-    there is no annotation. ``recorded`` says whether this control plane has a record of contexts.
+    there is no annotation. ``recorded`` says whether this control plane has a record of contexts. There are no findings
+    if ``control_uid`` is "", which stands for unknown.
     """
     strangers = {name: uid for name, uid in named_uids.items() if uid and control_uid and uid != control_uid}
     impact = (
@@ -135,6 +136,8 @@ def check_lost_control_plane(lost: str, control_uid: str, own_name: str, named_u
     plane. ``named_uids`` maps each data plane to the UID of the control plane that it belongs to, or to "" if it
     belongs to none. ``own_name`` is the UID of the control plane that the present control plane itself belongs to, or
     "".
+
+    The list is empty if the data planes may be detached. It is never empty while ``lost`` is "".
     """
     if own_name not in ("", control_uid):
         return [

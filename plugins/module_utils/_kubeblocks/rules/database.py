@@ -61,7 +61,8 @@ class Database:
     def get_context(self, pod: str) -> str:
         """Return the context in which a member runs, or "" if the database has no placement.
 
-        The member with the ordinal N goes to entry N modulo the length of the placement.
+        The member with the ordinal N goes to entry N modulo the length of the placement. Only the number at the end of
+        ``pod`` is used, so the result does not show that such a member exists.
         """
         return self.placement[int(pod.rpartition("-")[2]) % len(self.placement)] if self.placement else ""
 

@@ -61,39 +61,58 @@ class EngineRules(ABC):
     def find_problems(self, samples: Sequence[MemberSample], replicas: int, unavailable: int) -> list[str]:
         """Return a line for each reason why the members do not form one working database yet.
 
-        ``samples`` includes the Pods with an ``error``. ``unavailable`` says how many of the ``replicas`` are in marked
-        contexts, and so have no sample.
+        Each engine implements this abstract method. The list is empty if the database works. ``samples`` includes the
+        Pods with an ``error``. ``unavailable`` says how many of the ``replicas`` are in marked contexts, and so have no
+        sample.
         """
 
     @abstractmethod
     def find_alarms(self, key: str, samples: Sequence[MemberSample]) -> list[Finding]:
-        """Return a finding for each reason why the database ``key`` refuses writes although its members run."""
+        """Return a list with a Finding for each reason why the database ``key`` refuses writes although it runs.
+
+        Each engine implements this abstract method. Examples are the alarm NOSPACE of an etcd, and a primary of a
+        PostgreSQL that completes no commit.
+        """
 
     @abstractmethod
     def find_warnings(self, key: str, samples: Sequence[MemberSample]) -> list[Finding]:
-        """Return a warning for each problem of the members that does not stop the writes of the database ``key``."""
+        """Return a warning for each problem of the members that does not stop the writes of the database ``key``.
+
+        Each engine implements this abstract method. The result is a list of Finding.
+        """
 
     @abstractmethod
     def find_unfinished_change(
         self, key: str, cluster: Mapping[str, Any], samples: Sequence[MemberSample]
     ) -> list[Finding]:
-        """Return a warning for each change of the Cluster of the database ``key`` that ``site`` has not finished."""
+        """Return a warning for each change of the Cluster of the database ``key`` that ``site`` has not finished.
+
+        Each engine implements this abstract method. The result is a list of Finding.
+        """
 
     @abstractmethod
     def make_probe(self, pod: str, apis: Mapping[str, str]) -> list[str]:
         """Return the command with which a member checks, within 4 seconds, which members and API servers it reaches.
 
-        ``apis`` maps contexts to the URLs of the API servers to try. Without these answers, fewer vantages can confirm
-        that a cluster is dead.
+        Each engine implements this abstract method. The command is a list of arguments for the Pod ``pod``, and is not
+        run here. ``apis`` maps contexts to the URLs of the API servers to try. Without these answers, fewer vantages
+        can confirm that a cluster is dead.
         """
 
     @abstractmethod
     def parse_probe(self, text: str) -> MemberView:
-        """Return what a member observed, from the output of the command of ``make_probe``, which may be incomplete."""
+        """Return what a member observed, from the output of the command of ``make_probe``, which may be incomplete.
+
+        Each engine implements this abstract method. The result is a MemberView, which says among other things which API
+        servers and which members were reached.
+        """
 
     @abstractmethod
     def check_replicas(self, replicas: int) -> list[Finding]:
-        """Return findings if a database of this engine cannot work with this number of members."""
+        """Return findings if a database of this engine cannot work with this number of members.
+
+        Each engine implements this abstract method.
+        """
 
     @abstractmethod
     def check_placement(
@@ -101,14 +120,21 @@ class EngineRules(ABC):
     ) -> list[Finding]:
         """Return findings about what the loss of one failure domain would do to a database with this placement.
 
-        ``placement`` has at least one context, and only valid contexts. ``domains`` maps contexts to their declared
-        failure domains.
+        Each engine implements this abstract method. ``placement`` has at least one context, and only valid contexts.
+        ``domains`` maps contexts to their declared failure domains.
         """
 
     @abstractmethod
     def make_pod_spec(self, image: str, resources: Mapping[str, Any]) -> dict[str, Any]:
-        """Return a Pod spec like that of a member, for a dry run that shows whether a cluster admits the Pod."""
+        """Return a Pod spec like that of a member, for a dry run that shows whether a cluster admits the Pod.
+
+        Each engine implements this abstract method.
+        """
 
     def make_proxy_templates(self, name: str, image: str, resources: Mapping[str, Any]) -> list[dict[str, Any]]:
-        """Return the ``metadata`` and the ``spec`` for a dry run of each proxy that a data plane has."""
+        """Return an empty list, which is the default for an engine that has no proxies.
+
+        An engine with proxies overrides this method. It returns a dictionary with ``metadata`` and ``spec`` for each
+        proxy in one data plane, for a dry run that shows whether the cluster admits these Pods.
+        """
         return []

@@ -25,7 +25,10 @@ def select_known(record: type[Any], values: Mapping[str, Any]) -> dict[str, Any]
 
 
 def check_format(subject: str, stored: object) -> list[Finding]:
-    """Return a refusal if the format number that is stored for a context or a database is not ours."""
+    """Return a list with one refusal if the format number ``stored`` differs from FORMAT, or else an empty list.
+
+    An earlier number is refused like a later one. ``subject`` is the context or the database that has the number.
+    """
     if str(stored) == str(FORMAT):
         return []
     message = f"another release of this collection has stored its records, which do not have the format {FORMAT}"

@@ -17,9 +17,9 @@ from ..._spec.shared import ContextSpec
 def check_inventory(contexts: Sequence[ContextSpec]) -> list[Finding]:
     """Return a fatal finding for each mistake in the groups, names and server addresses of the inventory.
 
-    Each entry of ``contexts`` has ``name`` (the host), ``context`` (its name in KubeBlocks) and ``plane`` ("control" or
-    "data"). It may also have ``operator_name`` (the requested name in KubeBlocks), ``server``, ``kubeconfig`` and
-    ``kubeconfig_context``.
+    The group control_plane must have exactly one host, the group data_plane at least one, and no host may be in both.
+    No two hosts may share their name in KubeBlocks or their context in a kubeconfig. A ``kubeblocks_name`` must be the
+    name that KubeBlocks uses, and a ``kubeblocks_server`` must be a valid address.
     """
     control = [context.name for context in contexts if context.plane == "control"]
     data = [context.name for context in contexts if context.plane == "data"]

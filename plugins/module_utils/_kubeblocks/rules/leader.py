@@ -106,7 +106,11 @@ def is_moved_away(cluster: Mapping[str, Any], home: str) -> bool:
 
 
 def describe_absence(cluster: Mapping[str, Any], home: str, leader: str) -> list[Finding]:
-    """Return a note for ``status`` if the primary of a Cluster is in the context ``leader``, and not in its home."""
+    """Return a list with one note for ``status`` if the primary of a Cluster is not in its home.
+
+    ``leader`` is the context of the primary. The list is empty if that is ``home``, or if either is "". The note is a
+    Finding that suggests ``failback`` if a switchover has moved the primary, and otherwise ``site``.
+    """
     if not home or leader in ("", home):
         return []
     key = f"{cluster['metadata']['namespace']}/{cluster['metadata']['name']}"

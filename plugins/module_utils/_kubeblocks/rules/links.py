@@ -119,7 +119,10 @@ def is_intact(observed: Mapping[str, Any] | None, desired: Mapping[str, Any]) ->
 
 
 def find_wrong_links(key: str, links: Iterable[Link], objects: Objects) -> list[Finding]:
-    """Return a failure for each link of the database ``key`` that is missing, or leads to a wrong address.
+    """Return failures for the links of the database ``key`` that do not lead to their members, or not only there.
+
+    Each link gets a finding for its first fault: its load balancer lacks an address or a port, or one of its objects is
+    missing or was changed. Each foreign EndpointSlice that leads the link elsewhere gets a finding too.
 
     ``objects`` has the Services and EndpointSlices of each context that was read. A link is skipped if the context of
     its member was not read.
@@ -140,6 +143,7 @@ def _find_problem(link: Link, objects: Objects) -> str:
     """Return the first fault of a link or its load balancer as the end of a sentence, or "" if there is none."""
 
     def lacks(context: str, bodies: Iterable[Mapping[str, Any]]) -> bool:
+        """Return whether this context needs the link, and one of ``bodies`` is missing or changed there."""
         intact = (is_intact(objects[context].get(get_key(body)), body) for body in bodies)
         return link.is_needed_in(context) and not all(intact)
 

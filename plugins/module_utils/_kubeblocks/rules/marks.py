@@ -56,7 +56,8 @@ def is_replaced(mark: Mapping[str, Any], recorded: Mapping[str, str] | None) -> 
     """Return whether the cluster that was marked is gone for good, so that its context belongs to a new cluster.
 
     A person confirms that by removing the old cluster from the record of contexts. ``mark`` is the context's entry in
-    the record of marks, and ``recorded`` is its present entry in the record of contexts, or None.
+    the record of marks, and ``recorded`` is its present entry in the record of contexts, or None. The result is True if
+    that entry is missing or has another UID than the mark. It is False if the mark has no UID.
     """
     marked_uid = (mark.get("identity") or {}).get("uid")
     return bool(marked_uid) and (recorded or {}).get("uid") != marked_uid

@@ -82,7 +82,7 @@ class MemberSample(MemberState):
 
 
 def publish_sample(sample: MemberSample) -> dict[str, Any]:
-    """Return a sample as plain data without secrets, for the result of a module."""
+    """Return a copy of a sample without its key ``report``, which can have secrets, for the result of a module."""
     return {name: value for name, value in sample.items() if name != "report"}
 
 
@@ -110,7 +110,8 @@ def select_members(database: Database, samples: Iterable[MemberSample]) -> tuple
 def find_missing_members(samples: Sequence[MemberSample], expected: int) -> list[str]:
     """Return a line for each member that does not respond or is being evicted, and one if Pods are missing.
 
-    ``expected`` is the number of Pods that should exist.
+    ``expected`` is the number of Pods that should exist. With fewer samples, the last line is like ``2 of 3 Pods
+    exist``.
     """
     problems = [f"{sample['context']} {sample['pod']}: {sample['phase']}" for sample in samples if sample["error"]]
     problems += [f"{sample['context']} {sample['pod']}: {EVICTED}" for sample in samples if sample.get("is_evicted")]

@@ -69,7 +69,9 @@ def plan_copies(
 def list_needed(database: Database) -> set[Key]:
     """Return the kind and the name of each ConfigMap and Service that the members need in every cluster.
 
-    A run stops only for doubts about these objects, because anybody could create other objects.
+    These are the ConfigMaps ``WORKLOAD-config`` and ``WORKLOAD-env``, and the Service of each member unless the
+    database has unique Services. A run stops only for doubts about these objects, because anybody could create other
+    objects.
     """
     services = [] if database.has_unique_services else database.pods
     config_maps = {("ConfigMap", f"{database.workload}-{name}") for name in ("config", "env")}
@@ -81,7 +83,8 @@ def find_foreign_services(
 ) -> list[Finding]:
     """Return a warning for each of these Services in a context that the operator did not create for the database.
 
-    ``owners`` are the objects in the control plane to which the operator's Services belong. Stand-in Services are ours.
+    ``owners`` has the UIDs of the database's Component and InstanceSet in the control plane. A Service that one of them
+    owns gets no warning, and neither does a stand-in Service.
     """
     findings = []
     for body in services:
@@ -122,7 +125,8 @@ def _get_key(body: Mapping[str, Any]) -> Key:
 def _reduce(body: Mapping[str, Any]) -> dict[str, Any]:
     """Return only what the operator has written into an object, so that its versions in clusters can be compared.
 
-    Addresses, node ports and annotations are left out, because other controllers change them.
+    The status, addresses, node ports, annotations and foreign finalizers are left out, because other controllers change
+    them. A headless Service keeps its ``clusterIP``. The variable LEADER_POD_FQDN of a ConfigMap is set to "".
     """
     old = body["metadata"]
     metadata = {key: old[key] for key in ("namespace", "name", "labels", "ownerReferences") if key in old}

@@ -122,7 +122,8 @@ def find_manual_change(recorded: Sequence[KubeObject], live: Sequence[KubeObject
     """Return a sentence about a manual change of the operator's Deployments that Helm would revert, or "".
 
     ``recorded`` has the objects of the Helm release, and ``live`` has the Deployments in the cluster. Only replicas,
-    images and arguments are compared, except for the list of disabled contexts.
+    images and arguments are compared, except for the list of disabled contexts. Only the first Deployment that differs
+    is named, and a Deployment that one of the two lists lacks is skipped.
     """
     recorded_deployments = {body["metadata"]["name"]: body for body in recorded if has_contexts_flag(body)}
     for body in live:

@@ -32,7 +32,9 @@ _RESERVED_KEY = re.compile(r"(.*\.)?kubeblocks\.(io|multicluster)/.*|app\.kubern
 def copy_pod_settings(spec: Mapping[str, Any]) -> PodSettings:
     """Return the fields of a Pod's spec that decide whether it can pull images, and which nodes it can use.
 
-    Affinity to other Pods is left out: it may keep a Pod away from the only node, because the operator is there.
+    These are ``imagePullSecrets``, ``nodeSelector``, ``priorityClassName``, ``serviceAccountName``, ``tolerations`` and
+    the affinity to nodes, as far as they are not empty. Affinity to other Pods is left out: it may keep a Pod away from
+    the only node, because the operator is there.
     """
     settings = {field: spec[field] for field in _COPIED_FIELDS if spec.get(field)}
     node_affinity = (spec.get("affinity") or {}).get("nodeAffinity")
@@ -49,9 +51,10 @@ def make_settings_from_values(values: Mapping[str, Any]) -> PodSettings:
 
 
 def make_pod_settings(options: PodOptions) -> PodSettings:
-    """Return the settings of a Pod in a data plane, from the module options that POD_OPTIONS lists.
+    """Return the settings of a Pod in a data plane, from the module options in PodOptions.
 
-    Settings that are empty are left out.
+    The keys are ``imagePullSecrets``, ``tolerations``, ``nodeSelector``, ``priorityClassName``, and METADATA for the
+    labels and annotations. Settings that are empty are left out.
     """
     settings = {
         METADATA: make_pod_metadata(options.pod_labels, options.pod_annotations),
@@ -75,9 +78,9 @@ def make_pod_metadata(labels: Mapping[str, Any], annotations: Mapping[str, Any])
 def adapt_pod_settings(operator: Mapping[str, Any], options: PodOptions, *, in_control_plane: bool) -> PodSettings:
     """Return the settings of a temporary Pod, by merging the operator's Pod settings with the user's.
 
-    ``options`` has the user's POD_OPTIONS, which are meant for data planes. In the control plane the Pod gets all
-    settings of the operator, and in a data plane all of the user. The other side adds only pull Secrets, tolerations
-    and metadata. Where both set a field, the user's value wins, except that tolerations are joined.
+    ``options`` has the user's settings, which are meant for data planes. In the control plane the Pod gets all settings
+    of the operator, and in a data plane all of the user. The other side adds only pull Secrets, tolerations and
+    metadata. Where both set a field, the user's value wins, except that tolerations are joined.
     """
     own = make_pod_settings(options)
     adapted = {**operator, **_select_portable(own)} if in_control_plane else _select_portable(operator) | own
@@ -86,12 +89,15 @@ def adapt_pod_settings(operator: Mapping[str, Any], options: PodOptions, *, in_c
 
 
 def _select_portable(settings: Mapping[str, Any]) -> PodSettings:
-    """Return only those Pod settings that are also valid in another cluster."""
+    """Return only the Pod settings that are also valid in another cluster: pull Secrets, tolerations and metadata."""
     return {field: value for field, value in settings.items() if field in _PORTABLE_FIELDS}
 
 
 def _format_values(entries: Mapping[str, object]) -> dict[str, str]:
-    """Convert all keys and values to strings, because YAML reads true and 1 as other types."""
+    """Convert all keys and values to strings, because YAML reads true and 1 as other types.
+
+    Booleans become ``true`` and ``false`` in lower case. The result is a new dictionary.
+    """
     return {str(key): str(value).lower() if isinstance(value, bool) else str(value) for key, value in entries.items()}
 
 

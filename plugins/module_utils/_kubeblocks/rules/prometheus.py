@@ -40,7 +40,7 @@ class Source:
 
     @property
     def selected(self) -> dict[str, str]:
-        """Return the label that selects the Pods of the component, or nothing if the program runs in no member."""
+        """Return the label of the component as a dictionary that selects Pods, or {} if there is no component."""
         return {COMPONENT_LABEL: self.component} if self.component else {}
 
 

@@ -16,7 +16,7 @@ from typing import Any, NotRequired, TypedDict
 class Safety(StrEnum):
     """Name how close a database is to the loss of its quorum."""
 
-    SAFE = "SAFE"  # it survives the loss of any one failure domain
+    SAFE = "SAFE"  # it survives the loss of one more voter, but a failure domain may have several
     NO_SPARE = "NO_SPARE"  # it has a quorum, which one more failure can end
     LOST = "LOST"  # it has no quorum
 
@@ -66,7 +66,10 @@ class QuorumState:
 
 
 def assume_lost(member: QuorumMember, domains: Collection[str]) -> QuorumMember:
-    """Return a copy of a member that is not healthy if its context is one of the lost ``domains``."""
+    """Return a copy of a member, with ``healthy`` set to False if its context is in ``domains``.
+
+    ``domains`` has the lost contexts, and not the names of declared failure domains.
+    """
     lost = member.copy()
     lost["healthy"] = member["healthy"] and member["domain"] not in domains
     return lost
@@ -77,8 +80,10 @@ def calculate_quorum(
 ) -> QuorumState:
     """Return the quorum and the spare that a database has without the contexts in ``lost``.
 
-    A voter in an unknown context is assumed to be lost. ``failure_domains`` maps contexts to their declared failure
-    domains.
+    The spare is the number of healthy voters that remain, minus the quorum. The ``verdict`` of the result is SAFE if
+    the spare is positive, NO_SPARE if it is 0, and LOST if it is negative. Learners do not count, and a voter in an
+    unknown context is assumed to be lost. ``failure_domains`` maps contexts to their declared failure domains, which
+    only affect ``spare_after_next`` and ``message``.
     """
     voters = [member for member in members if member["voter"]]
     required = quorum(len(voters))

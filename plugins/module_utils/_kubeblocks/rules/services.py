@@ -99,7 +99,8 @@ class Exposure:
 def expose_service(body: dict[str, Any], exposure: Exposure) -> dict[str, Any]:
     """Set the type, the annotations and the load balancer settings of a Service in place, and return the Service.
 
-    The kind of the exposure must not be NONE.
+    LOAD_BALANCER and MESH replace all annotations that the Service had. A load balancer also gets the
+    ``externalTrafficPolicy`` Local. The kind of the exposure must not be NONE, which raises KeyError.
     """
     body["spec"]["type"] = _TYPES[exposure.kind]
     if exposure.kind == LOAD_BALANCER:

@@ -63,7 +63,10 @@ def find_overdue_tokens(tokens: Mapping[str, Mapping[str, float]], marked: Colle
 
 
 def _find_late(token: Mapping[str, float]) -> float:
-    """Return the seconds that are left of a token when the CronJob has twice failed to renew it."""
+    """Return the seconds that are left of a token when the CronJob has twice failed to renew it.
+
+    That is half of the token's ``lifetime`` minus 20 minutes, but at least 0.
+    """
     return max(0, RENEWAL_SHARE * token["lifetime"] - 2 * _INTERVAL)
 
 

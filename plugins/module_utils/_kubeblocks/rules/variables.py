@@ -76,10 +76,12 @@ def _compare(name: str, known: str) -> float:
 def check_name(name: str, known: Collection[str], *, is_given: bool, is_strict: bool) -> Finding | None:
     """Return a finding that suggests the nearest known name if the name of a variable seems to be misspelled.
 
-    Returns None if the name is known, or has nothing to do with the variables of this collection. The finding stops the
-    run if the variable comes from the command line (``is_given``). In a playbook that creates or deletes databases
-    (``is_strict``), it also stops the run if the name has one of our prefixes and is near a known name. Otherwise it is
-    a warning.
+    A name that is not ``known`` counts as misspelled if it has one of our prefixes, or is very similar to a known name.
+    For other names, for OTHER_NAMES and for names that begin with ``_`` or ``ansible_``, the result is None.
+
+    The finding stops the run if the variable comes from the command line (``is_given``). In a playbook that creates or
+    deletes databases (``is_strict``), it also stops the run if the name has one of our prefixes and is near a known
+    name. Otherwise it is a warning.
     """
     if name in known or name in OTHER_NAMES or name.startswith(("_", "ansible_")):
         return None
@@ -128,7 +130,8 @@ def find_unreadable(name: str, value: object, options: Mapping[str, Any], shown:
 def _find_unreadable_keys(name: str, entry: Mapping[str, Any], options: Mapping[str, Any]) -> Iterator[str]:
     """Yield a message for each invalid value in one entry of a list such as ``etcd_clusters``.
 
-    Each key of the entry stands for a variable of the same role.
+    Each key of the entry stands for a variable of the same role. A key for which ``options`` has no variable is
+    skipped.
     """
     for key, value in entry.items():
         variable = f"{name.removesuffix('clusters')}{key}"
@@ -137,7 +140,11 @@ def _find_unreadable_keys(name: str, entry: Mapping[str, Any], options: Mapping[
 
 
 def _find_wrong_form(name: str, value: object, option: Mapping[str, Any]) -> str:
-    """Return in words the type that a value should have, such as "a list", or "" if the value has that type."""
+    """Return in words the type that a value should have, such as "a list", or "" if the value has that type.
+
+    A value also passes if Ansible can convert it, such as "3" for a number. A Boolean is no number. Only numbers,
+    Booleans, dictionaries and lists are checked, so the result is "" for an option of any other type.
+    """
     if option["type"] not in _TYPES:
         return ""
     convert, form, _example = _TYPES[option["type"]]
@@ -164,7 +171,11 @@ def _find_wrong_quantities(shown: str, resources: Mapping[str, Any]) -> Iterator
 
 
 def _find_wrong_password(shown: str, user: Mapping[str, Any]) -> Iterator[str]:
-    """Yield a message if a user's password is not a string, or is a part of words that occur in our messages."""
+    """Yield a message if a user's password is not a string, or is a part of the user's name or of our own words.
+
+    Our own words are those that occur in most messages, such as ``postgresql``. A missing password passes, and so does
+    a string of fewer than six characters.
+    """
     password = user.get("password")
     start = f"The password of {user.get('name')} in {shown}"
     if isinstance(password, (int, float, list, Mapping)):  # YAML reads an unquoted 01234567 as 342391
@@ -176,8 +187,9 @@ def _find_wrong_password(shown: str, user: Mapping[str, Any]) -> Iterator[str]:
 def check_accepted(lasting: Sequence[str], once: Sequence[str], *, is_once_in_inventory: bool) -> list[str]:
     """Return a message for each mistake in the variables ``kubeblocks_accept`` and ``kubeblocks_accept_once``.
 
-    ``lasting`` and ``once`` are the ids in these variables. An unknown id in ``lasting`` has no effect and is no
-    mistake, so that a forgotten line of the inventory cannot stop a failover.
+    ``lasting`` and ``once`` are the ids in these variables. The mistakes are that ``once`` is set in the inventory,
+    that ``once`` has an unknown id, and that ``lasting`` has an id that can only be accepted for one run. An unknown id
+    in ``lasting`` has no effect and is no mistake, so that a forgotten line of the inventory cannot stop a failover.
     """
     mistakes = []
     if is_once_in_inventory:

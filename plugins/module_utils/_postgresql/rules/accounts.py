@@ -70,7 +70,8 @@ def list_keys(accounts: Iterable[str]) -> list[str]:
 def complete_passwords(passwords: Mapping[str, str]) -> dict[str, str]:
     """Return the content of the Secret of passwords, with an empty value for each key that is missing.
 
-    The keys of the second passwords and the key ``step`` are empty unless a password is being changed.
+    The keys of the second passwords and the key ``step`` are empty unless a password is being changed. A missing key
+    for the first password of an account gets an empty value too, and no password is generated.
     """
     return dict.fromkeys([*list_keys(ACCOUNTS), STEP], "") | dict(passwords)
 
@@ -153,7 +154,8 @@ def fits_verifier(password: str, verifier: str) -> bool:
 def list_wrong_roles(verifiers: Mapping[str, str], passwords: Mapping[str, str]) -> list[str]:
     """Return those of our roles that cannot log in with their password from the Secret.
 
-    During a change, the second password of a role counts too. ``verifiers`` is a result of ``parse_roles``.
+    During a change, the second password of a role counts too. ``verifiers`` is a result of ``parse_roles``. A role that
+    ``verifiers`` lacks counts as wrong, so an empty ``verifiers`` gives all roles.
     """
     known = {role: filter(None, map(passwords.get, list_keys([role]))) for role in ROLES}
     return [role for role in ROLES if not any(fits_verifier(each, verifiers.get(role, "")) for each in known[role])]
@@ -162,7 +164,8 @@ def list_wrong_roles(verifiers: Mapping[str, str], passwords: Mapping[str, str])
 def _list_limits(version: int) -> list[str]:
     """Return statements that keep the exporter from writing in the SQL database postgres.
 
-    The exporter has the rights to write from PUBLIC, so they are revoked from PUBLIC.
+    The exporter has the rights to write from PUBLIC, so they are revoked from PUBLIC, which affects other users too.
+    The temporary files of the exporter are limited to 16 MB. ``version`` is the major version of PostgreSQL.
     """
     flush = ", boolean" if version >= 17 else ""
     messages = ", ".join(f"pg_logical_emit_message(boolean, text, {kind}{flush})" for kind in ("text", "bytea"))
@@ -175,10 +178,11 @@ def _list_limits(version: int) -> list[str]:
 
 
 def make_statements(verifiers: Mapping[str, str], first: Sequence[str] = (), *, is_confirmed: bool) -> list[str]:
-    """Return a transaction that runs the statements ``first``, and then gives each role its verifier.
+    """Return the SQL statements of a transaction that runs ``first``, and then gives each role its verifier.
 
-    The roles may also log in again, without an expiry. With ``is_confirmed``, the commit waits until a replica has it,
-    so that no failover can undo it.
+    ``verifiers`` is by role. Each of these roles also gets LOGIN, no expiry and our limit of connections. The list
+    begins with settings that keep the verifiers out of the log. With ``is_confirmed``, the commit waits until a replica
+    has it, so that no failover can undo it.
     """
     level = "on" if is_confirmed else "local"
     session = [f"SET synchronous_commit = {level}", "SET default_transaction_read_only = off", *QUIET]
@@ -193,7 +197,9 @@ def make_statements(verifiers: Mapping[str, str], first: Sequence[str] = (), *, 
 def make_role_statements(existing: Collection[str], version: int) -> list[str]:
     """Return statements that create those of our roles that are missing, and grant all our roles their rights.
 
-    ``version`` is the major version of PostgreSQL.
+    ``existing`` are the roles that the server has, and ``version`` is the major version of PostgreSQL. No password is
+    set. If neither the pooler's nor the exporter's role exists, the database counts as new, and PUBLIC also loses its
+    rights to write in the SQL database postgres.
     """
     created = [f"CREATE ROLE {role}" for role in ROLES if role not in existing]
     reserved = [f"GRANT pg_use_reserved_connections TO {REWINDER}, {POOLER}, {EXPORTER}"] if version >= 16 else []

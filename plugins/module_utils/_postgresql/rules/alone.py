@@ -66,7 +66,10 @@ def find_lone_member(reports: Mapping[str, Report], given_up: Collection[str]) -
 
 
 def list_unaware(reports: Mapping[str, Report], given_up: Collection[str]) -> list[str]:
-    """Return the members in ``given_up`` that respond, and have an older vote than another member."""
+    """Return the members in ``given_up`` whose vote has a lower number than that of another member.
+
+    A member is left out if it has no vote, or if its guard does not respond.
+    """
     votes = {pod: each.guard.number for pod, each in reports.items() if each.guard and each.guard.number is not None}
     return [pod for pod in given_up if pod in votes and votes[pod] < max(votes.values())]
 

@@ -47,7 +47,8 @@ _OLD_SECONDS = 2 * DAY
 def is_requested(backup: BackupSettings) -> bool:
     """Return whether the option ``backup`` asks for backups of a PostgreSQL.
 
-    That takes a Secret or a key file besides the bucket, because a bucket alone may be meant for etcd.
+    That takes the name of a Secret or a key file, either of which is enough, besides the bucket, because a bucket alone
+    may be meant for etcd.
     """
     return bool(backup.s3 and (backup.s3.secret or backup.key_file))
 
@@ -167,12 +168,17 @@ def _get_place(backup: BackupSettings) -> str:
 
 
 def record_store(setup: Setup, backup: BackupSettings) -> Setup:
-    """Return this setup with the place and the retention of the option ``backup``."""
+    """Return a copy of this setup with the place and the retention of the option ``backup``, and save nothing."""
     return replace(setup, backup_place=_get_place(backup), backup_keep_days=backup.keep_days)
 
 
 def record_store_change(existing: Setup, requested: Setup) -> Setup:
-    """Return the requested setup with what ``check_store_changes`` must later know of this change."""
+    """Return the requested setup with what ``check_store_changes`` must later know of this change.
+
+    If the backups are turned on or off, or get another place or retention, ``backup_changes`` is one higher than in
+    ``existing``, and ``backup_former_days`` has the retention of each place that was left. Otherwise ``requested`` is
+    returned unchanged.
+    """
     if not describe_store_changes(existing, requested):
         return requested
     former_days = dict(existing.backup_former_days)
@@ -190,7 +196,11 @@ def _describe_days(days: float) -> str:
 
 
 def describe_store_changes(existing: Setup, requested: Setup) -> list[str]:
-    """Return a line for each change of the backups, because --diff hides the values of their Secret."""
+    """Return a line for each way in which the backups of the ``requested`` setup differ from the ``existing`` ones.
+
+    The lines say that backups are turned on or off, or get another retention or place. Other changes, such as new
+    credentials, get no line. This is said in words because ``--diff`` hides the values of a Secret.
+    """
     if not requested.backup_image:
         return ["turn its backups off"] if existing.backup_image else []
     before, after = (_describe_days(each.backup_keep_days) for each in (existing, requested))
@@ -205,8 +215,10 @@ def describe_store_changes(existing: Setup, requested: Setup) -> list[str]:
 def check_store_changes(key: str, existing: Setup, requested: Setup) -> list[Finding]:
     """Return the risks of changes that end, delete or abandon backups.
 
-    An older checkout is enough for them, or a variable that was meant for etcd or for another PostgreSQL. Each id
-    counts once, so one that stays in an inventory accepts nothing later, and nothing in another installation.
+    The risks are that backups are turned off, are kept for fewer days, or move to another place. There are none for a
+    database that has never had backups. An older checkout is enough for such changes, or a variable that was meant for
+    etcd or for another PostgreSQL. Each id counts once, so one that stays in an inventory accepts nothing later, and
+    nothing in another installation.
     """
     if not existing.backup_place or not (requested.backup_image or existing.backup_image):
         return []
@@ -225,9 +237,10 @@ def check_store_changes(key: str, existing: Setup, requested: Setup) -> list[Fin
 
 
 def _check_retention(key: str, existing: Setup, requested: Setup, change_id: str) -> list[Finding]:
-    """Compare the requested days with the present ones, and with those that the requested place has had before.
+    """Return a list with one risk if backups would be kept for fewer days than before, or else an empty list.
 
-    0 keeps all. The present days count after a move too, because another address can lead to the same bucket.
+    The requested days are compared with the present ones, and with those that the requested place has had before. 0
+    keeps all. The present days count after a move too, because another address can lead to the same bucket.
     """
     former = existing.backup_former_days.get(requested.backup_place, existing.backup_keep_days)
     before = max(existing.backup_keep_days, former, key=lambda days: days or math.inf)
@@ -284,7 +297,7 @@ def get_archive_name(folder: str) -> str:
 
 
 def find_missing_wal(plan: Mapping[str, Any], segment: str) -> list[str]:
-    """Return a line if the archive still lacks WAL that the members of a running origin may add to it.
+    """Return a list with one line if the archive still lacks WAL that a running origin may add, or an empty list.
 
     The origin is the database whose backups are restored. ``segment`` is the name of the last WAL file that is needed.
     ``plan`` is what the command ``plan`` of _guard/backup/backup_commands.py returns for this archive.
@@ -299,7 +312,7 @@ def find_missing_wal(plan: Mapping[str, Any], segment: str) -> list[str]:
 
 
 def limit_to_history(source: Source, timeline: int, forks: Sequence[Position]) -> Source | None:
-    """Return this source without the segments that a former primary may have written after it was replaced.
+    """Return this source without the WAL segments that a former primary may have written after it was replaced.
 
     A transaction that ends there does not show that the archive has all earlier commits, because the new primary has
     had its own. ``timeline`` is the latest one in the archive, and ``forks`` is the history of the present primary.
@@ -344,7 +357,11 @@ class Archiving:
 
     @property
     def problem(self) -> str:
-        """Return why the member does not archive its WAL in time, or an empty string if it does."""
+        """Return why the member does not archive its WAL in time, or an empty string if it does.
+
+        The reasons are other parameters for archiving than ours, and a WAL file that has waited for more than a minute
+        or waits after an error.
+        """
         if self.is_replaced:
             return "it runs with another archive_mode, archive_command or archive_library"
         waiting = self.ages.get("waiting", -1)
@@ -371,7 +388,12 @@ def parse_archiving(answer: MemberReport) -> Archiving | None:
 
 
 def describe_backups(members: Mapping[str, Archiving]) -> str:
-    """Return the ages of the last base backup, archived WAL and restore test in words, from the members' states."""
+    """Return one line with the ages of the last base backup, the last archived WAL and the last restore test.
+
+    ``members`` has the state of each member by Pod. The age of the WAL is the lowest of all members, and the other two
+    are from the member that has listed the store last. The line says so if an age is unknown. If ``members`` is empty,
+    the line says that the database has no backups.
+    """
     if not members:
         return "it has no backups. See postgresql_backup_key_file"
     latest = _get_latest(members)
@@ -392,7 +414,9 @@ def _get_latest(members: Mapping[str, Archiving]) -> Archiving:
 def check_backups(key: str, members: Mapping[str, Archiving]) -> list[Finding]:
     """Return the findings about the backups of the database ``key``, from the state of each healthy member by Pod.
 
-    A member that cannot archive is only a failure if no other member can, because each of them archives all WAL.
+    The findings are about members that do not archive or cannot take a backup, a hole in the archive, and the lack of a
+    base backup of the last two days. There are none if ``members`` is empty. A member that cannot archive is only a
+    failure if no other member can, because each of them archives all WAL.
     """
     if not members:
         return []

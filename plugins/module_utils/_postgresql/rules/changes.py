@@ -104,7 +104,10 @@ class ObservedMember:
 
     @property
     def is_primary(self) -> bool:
-        """Return whether the member's Patroni reports it as a running primary."""
+        """Return whether the member's Patroni reports it as a running primary.
+
+        The result is False if the member does not respond. The member need not have the leader key.
+        """
         return self.report is not None and self.report.is_primary
 
     @property
@@ -118,14 +121,18 @@ class ObservedMember:
         return str(_get_container(self.body["spec"]).get("image", "")) if self.body else ""
 
     def is_too_small(self, setup: Setup) -> bool:
-        """Return whether the member's present Pod lacks the memory for the parameters of this setup."""
+        """Return whether the member's present Pod lacks the memory for the parameters of this setup.
+
+        That is so if one parameter, such as ``shared_buffers``, needs more than three quarters of the memory. The
+        result is False without a Pod, and if the Pod has neither a limit nor a request for memory.
+        """
         resources = _get_container(self.body["spec"]).get("resources", {}) if self.body else {}
         return bool(select_too_large(setup.all_parameters, get_memory(resources)))
 
     def has_loaded(self, setup: Setup) -> bool:
         """Return whether the member's server has read the parameters of this setup.
 
-        Some of the parameters may still wait for a restart.
+        Some of the parameters may still wait for a restart. The result is False if the server has not answered.
         """
         return LOADED in self.settings and self.settings[LOADED].value == setup.all_parameters[LOADED]
 
@@ -168,7 +175,7 @@ class Members:
 
     @property
     def is_paused(self) -> bool:
-        """Return whether any member reports that Patroni is paused."""
+        """Return whether any member reports that Patroni is paused, which is False if no member responds."""
         return any(each.settings.get("pause") for each in self.reports.values())
 
     @property
@@ -183,9 +190,10 @@ class Members:
         return bool(self.primary and unhealthy) and all(each.role == WARM or each.pod in lagging for each in unhealthy)
 
     def list_writable(self) -> list[str]:
-        """Return the read-only members that may write again, with the primary last.
+        """Return the names of the read-only members that may write again, with the primary last.
 
-        The list is empty until the volumes of all members have room.
+        The list is empty unless more than a quarter of the volume is known to be free in each member outside marked
+        clusters.
         """
         if not all(each.has_room for each in self.by_pod.values()):
             return []
@@ -269,8 +277,9 @@ def find_reason(member: ObservedMember, members: Members, setup: Setup, definiti
 def make_view(members: Members, reasons: Mapping[str, str], obstacles: Sequence[str] = ()) -> RollView:
     """Return the state of the members in the form from which a roll chooses its next step.
 
-    ``reasons`` says, by Pod, why a member must be replaced. While any member has a reason, the roll also waits if
-    commits could be lost, if no failover is possible, or if a member does not reach the coordinator.
+    ``reasons`` says, by Pod, why a member must be replaced, and ``obstacles`` says why no member can get a new Pod now.
+    While any member has a reason, the roll also waits if commits could be lost, if no failover is possible, or if a
+    member does not reach the coordinator.
     """
     rolled = [
         RollMember(pod, each.uid, reasons.get(pod, ""), each.is_healthy, each.is_down, each.is_primary)
@@ -346,10 +355,11 @@ def find_data_obstacle(
 
 
 def choose_earlier_reports(earlier: dict[str, Report], now: dict[str, Report]) -> dict[str, Report]:
-    """Return the reports with which ``find_data_obstacle`` should compare the next ones.
+    """Return ``earlier`` if it has a WAL position of each primary in ``now`` on the same timeline, or else ``now``.
 
-    The first position of the present primary is kept, because under load a replica never has the latest one.
-    If the primary has answered too late, or is another member now, a later position takes its place.
+    Both arguments are reports by Pod, and ``find_data_obstacle`` compares the next reports with the result. The first
+    position of the present primary is kept, because under load a replica never has the latest one. If the primary has
+    answered too late, or is another member now, a later position takes its place.
     """
     known = {(each.pod, each.timeline) for each in earlier.values() if each.is_primary and each.lsn}
     primaries = {(each.pod, each.timeline) for each in now.values() if each.is_primary}
@@ -357,11 +367,12 @@ def choose_earlier_reports(earlier: dict[str, Report], now: dict[str, Report]) -
 
 
 def offer_one_copy(pod: str, reports: Mapping[str, Report]) -> str:
-    """Return the id of the risk of deleting a member's data while only the primary has all commits.
+    """Return the id of the risk of deleting the data of ``pod`` while only the primary has all commits, or "".
 
-    A person may accept this risk if the third member is broken or lost. The result is empty if the third member
-    streams, copies or is kept stopped by a playbook, and if the primary may have damaged pages. It is also empty unless
-    the vote of a second member shows that no later primary was elected.
+    A person may accept this risk if the third member is broken or lost. The result is empty if no other member is the
+    primary, if a replica confirms commits, if the third member copies or is kept stopped by a playbook, and if the
+    primary may have damaged pages. It is also empty unless the vote of a second member shows that no later primary was
+    elected.
     """
     primary = next((each for name, each in reports.items() if name != pod and each.is_primary), None)
     third = next((each for name, each in reports.items() if name != pod and each is not primary), None)

@@ -87,8 +87,8 @@ def check_options(name: str, setup: Setup) -> list[Finding]:
 def _find_resource_problems(resources: Mapping[str, Any], variable: str, least_memory: int) -> list[Problem]:
     """Return the mistakes in requests and limits that would keep a new Pod from starting.
 
-    Kubernetes would only refuse them when the old Pod is gone. ``variable`` is the name for the messages, and
-    ``least_memory`` is the lowest limit in bytes.
+    Each mistake is a tuple of what is wrong, its impact and its cure. Kubernetes would only refuse such mistakes when
+    the old Pod is gone. ``variable`` is the name for the messages, and ``least_memory`` is the lowest limit in bytes.
     """
     impact = "a new Pod would not start"
     cure = f"Correct {variable}"
@@ -155,7 +155,8 @@ def check_in_use(values: Mapping[str, str], reports: Mapping[str, Report]) -> li
     """Return a refusal for each parameter that is too low for a member's prepared transactions or slots.
 
     Such a member would not start again. ``values`` are the new parameters as the trial has shown them, and ``reports``
-    is by Pod.
+    is by Pod. A member whose server has not answered gets no refusal here, and is left to ``check_unknown_use``. A
+    ``wal_level`` below ``logical`` is refused for a member with logical slots.
     """
     return [
         Finding(
@@ -175,7 +176,8 @@ def check_unknown_use(before: Mapping[str, str], values: Mapping[str, str], unan
     """Return refusals if a limit for slots or prepared transactions is lowered while a member does not answer.
 
     ``before`` and ``values`` are the present and the new parameters, as their trials have shown them. ``unanswered``
-    are the members that do not say how many slots and prepared transactions they have.
+    are the members that do not say how many slots and prepared transactions they have. There is one refusal for each
+    such member and lowered parameter. A ``wal_level`` that is no longer ``logical`` counts as lowered.
     """
     lowered = [
         name
@@ -282,7 +284,7 @@ def _parse_version(text: str) -> tuple[int, ...]:
 
 
 def get_etcd_version(cluster: Mapping[str, Any] | None) -> str:
-    """Return the version in the Cluster of an etcd, or an empty string if it is unknown."""
+    """Return the ``serviceVersion`` in the Cluster of an etcd, or an empty string without a Cluster or a version."""
     components = cluster["spec"]["componentSpecs"] if cluster else []
     return next((str(each.get("serviceVersion", "")) for each in components if each["name"] == "etcd"), "")
 
@@ -317,7 +319,8 @@ class Trial:
 def parse_trial(output: str) -> Trial:
     """Return the result of a trial from the JSON in the last line of its output.
 
-    If the output is invalid, the result says that the image lacks a usable python3.
+    At most ten things that the image lacks and ten errors are kept. If the output is invalid, the result says that the
+    image lacks a usable python3.
     """
     try:
         answer = json.loads(output.strip().splitlines()[-1])

@@ -119,6 +119,7 @@ def _name_teams(teams: Sequence[str]) -> tuple[str, str]:
 def plan_owner(database: Declared, users: Sequence[Entry]) -> Iterator[Step]:
     """Yield the step that gives a SQL database to the owner in its entry, unless that user owns it already.
 
+    Nothing is yielded if the entry names no owner. The step also ends the sessions of users who may no longer connect.
     The step has a risk if another team may have left code in the database. The former owner may still connect if its
     entry in ``users`` lists the database.
     """
@@ -164,7 +165,11 @@ def find_template_risk(database: Declared) -> Finding | None:
 
 
 def _is_trusted(extension: str, available: Mapping[str, Entry], installed: Mapping[str, Entry]) -> bool:
-    """Return whether an extension is trusted, and also all extensions that CASCADE would create for it."""
+    """Return whether an extension is trusted, and also all extensions that CASCADE would create for it.
+
+    ``available`` are the extensions of the image, and ``installed`` are those of the SQL database, both by name. An
+    extension that the image lacks is not trusted.
+    """
     described = available.get(extension, {})
     missing = [name for name in described.get("requires") or () if name not in installed]
     return bool(described.get("trusted")) and all(_is_trusted(name, available, installed) for name in missing)
@@ -179,7 +184,12 @@ def _make_creation(extension: str) -> str:
 
 
 def _list_missing(database: Declared, contents: Contents) -> tuple[list[str], list[str]]:
-    """Return the extensions that are still to be created in two lists: the trusted ones, and the others."""
+    """Return the names of the extensions that are still to be created in two lists: the trusted ones, and the others.
+
+    These are the extensions that the entry asks for and the SQL database lacks. The SQL database postgres also gets
+    pg_stat_statements without being asked, if the entry does not name that extension, the schema public exists, and
+    only superusers can have objects there.
+    """
     entries = list_extensions(database.entry)
     missing = [name for name in select(entries) if name not in contents.extensions]
     # The database postgres has the statistics of all queries, unless the inventory or a DBA has said otherwise.
@@ -194,7 +204,8 @@ def plan_untrusted_extensions(database: Declared, contents: Contents) -> Iterato
     """Yield a step for each missing extension that is not trusted, which creates it as the superuser.
 
     Unless only superusers can have objects in the SQL database, each step has a risk, whose acceptance counts for one
-    attempt.
+    attempt. In the SQL database postgres, pg_stat_statements can count as missing although the entry does not name it:
+    see ``_list_missing``.
     """
     for extension in _list_missing(database, contents)[1]:
         line = f"create extension {show(extension)} in {show(database.name)}"
@@ -286,7 +297,11 @@ def plan_reopening(catalog: Catalog) -> Iterator[Step]:
 
 
 def _describe_data(contents: Contents | None) -> str:
-    """Return what would be lost with a database, or an empty string."""
+    """Return a phrase for what would be lost with a SQL database, such as ``3 tables`` or ``large objects``.
+
+    The result is empty if the SQL database has neither. If ``contents`` is None, the phrase says that they cannot be
+    read.
+    """
     if contents is None:
         return "contents that cannot be read"
     return _describe_tables(contents.tables) or ("large objects" if contents.has_large_objects else "")

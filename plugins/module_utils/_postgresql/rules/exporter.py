@@ -34,7 +34,7 @@ EXPORTER_PORT = 9187
 
 
 def list_exporters(cluster: Mapping[str, Any], context: str, image: str) -> list[dict[str, Any]]:
-    """Return the Deployment of the exporter for the member in this context, or an empty list if there is none."""
+    """Return a list with the Deployment of the exporter in this context, which is empty if no member is there."""
     database = parse_database(cluster, POSTGRESQL)
     return [_make_deployment(database, get_setup(cluster), member, image) for member in database.members_in(context)]
 

@@ -18,13 +18,17 @@ from .members import Report
 def list_replaced(known: Mapping[str, str], present: Mapping[str, str]) -> list[str]:
     """Return the contexts that lead to another cluster than the one that has got the passwords.
 
-    Both arguments map contexts to the UIDs of their clusters.
+    Both arguments map contexts to the identities of their clusters: ``known`` as they were then, and ``present`` as
+    they are now. A context that either argument lacks does not count as replaced.
     """
     return [context for context, uid in known.items() if present.get(context, uid) != uid]
 
 
 def is_alone(primary: Report) -> bool:
-    """Return whether a person has given up both other members, so that no commit can wait for them."""
+    """Return whether a person has given up both other members, so that no commit can wait for them.
+
+    The result is False if the guard of the primary does not respond.
+    """
     return primary.guard is not None and primary.guard.is_alone
 
 

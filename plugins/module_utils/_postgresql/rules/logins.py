@@ -65,9 +65,10 @@ def _parse_login(entry: Mapping[str, Any]) -> Login:
 def choose_database(user: Entry, databases: Sequence[Entry], recorded: str, *, is_new: bool) -> str:
     """Return the SQL database for a user's Secrets, or an empty string if it has none or a person must choose.
 
-    Only the option ``secret_database`` changes the ``recorded`` database, because an application that gets another
-    database would find no tables, or create them there. ``is_new`` says that the server does not have this user, so no
-    application has used it, and its first database can be taken.
+    The option ``secret_database`` wins, and the ``recorded`` database comes next, because an application that gets
+    another database would find no tables, or create them there. Without either, a user with ``secret_namespaces`` gets
+    the first of its databases, if it has only one or ``is_new`` is set. ``is_new`` says that the server does not have
+    this user, so no application has used it.
     """
     meant = list_databases_of(user, databases) if user["secret_namespaces"] else []
     is_clear = len(meant) == 1 or is_new

@@ -102,7 +102,7 @@ class Report:
     def is_healthy(self) -> bool:
         """Return whether the member is the primary with the leader key, or could take its place at once.
 
-        For that, a replica must stream, have a guard that responds, and lag by at most MAX_LAG bytes.
+        For that, a replica must stream, have a guard that responds, and lag by at most MAX_LAG bytes, which is 16 MiB.
         """
         return self.is_working and (self.is_primary or (self.guard is not None and self.lag <= MAX_LAG))
 
@@ -153,7 +153,9 @@ def parse_report(pod: str, answer: MemberReport) -> Report | None:
 def parse_state(pod: str, answer: MemberReport) -> MemberState | None:
     """Return the state of the member ``pod`` with its sizes and the expiry of its certificates.
 
-    Returns None if neither Patroni nor the guard has responded, or if an answer is invalid.
+    The keys are those of ``make_state``, and, as far as they are known, ``free`` and ``capacity`` of the volume and
+    ``size`` of all SQL databases in bytes, and ``expires`` and ``overdue`` in seconds since the epoch. Returns None if
+    neither Patroni nor the guard has responded, or if an answer is invalid.
     """
     report = parse_report(pod, answer)
     if report is None:
@@ -234,14 +236,16 @@ def clean_text(text: str) -> str:
 
 
 def get_id(pod: str) -> str:
-    """Return the ID of a member, which is its ordinal plus one, or ``"0"`` for a name that is no member's."""
+    """Return the ID of a member as a string: its ordinal plus one, or ``"0"`` for a name that is no member's."""
     return str(list_siblings(pod).index(pod) + 1) if pod in list_siblings(pod) else "0"
 
 
 def make_state(report: Report) -> MemberState:
     """Convert the report of a member into the state that both engines share.
 
-    The key ``linearizable`` says whether the member is healthy.
+    The key ``linearizable`` says whether the member is healthy, ``role`` is a phrase for people, and ``report`` is the
+    report itself. ``members`` always lists all three members, whether they run or not. ``is_unknown`` is set if the
+    server runs and only Patroni has not answered.
     """
     listed = [
         ListedMember(id=get_id(pod), name=pod, learner=False, peer_urls=[], client_urls=[])
@@ -288,8 +292,8 @@ def _describe_role(report: Report) -> str:
 def parse_view(output: str) -> MemberView:
     """Return what a member sees of the other members and the API servers, from the output of its probe.
 
-    The view also says whether the member itself works, and whether it knows a leader. It is empty if the output has no
-    report that can be read.
+    The view also says whether the member itself works, and whether it knows a leader. If the output has no report that
+    can be read, the view still has all its keys, with empty or false values.
     """
     answer = MemberReport()
     with suppress(VersionError):

@@ -98,7 +98,8 @@ def render(database: Database, setup: Setup, policy: str) -> Rendering:
 def _make_settings(database: Database, setup: Setup) -> dict[str, Any]:
     """Return the ConfigMap with the settings that must reach Pods that already run.
 
-    For that reason, it is the one ConfigMap that is not named by its content.
+    The settings are the section ``bootstrap`` of Patroni's file, the size of the reserve on a volume, the pool size and
+    the source of a restore. Because they change in place, this is the one ConfigMap that is not named by its content.
     """
     bootstrap = make_bootstrap(setup.settings, is_restored=bool(setup.restore))
     data = {
@@ -139,7 +140,7 @@ def _make_definition_spec(setup: Setup, container: Mapping[str, Any], volumes: l
 
 
 def _add_backups(runtime: dict[str, Any], database: Database, setup: Setup) -> None:
-    """Add rclone and the Secret of the store to ``runtime``, the Pod spec of the members.
+    """Add rclone and the Secret of the store to ``runtime``, the Pod spec of the members, which is changed in place.
 
     The Secret is optional, so that a member also starts without it.
     """

@@ -144,7 +144,8 @@ def _normalize(parameters: Mapping[str, Any]) -> dict[str, str]:
 def _format_value(value: Any) -> str:
     """Return a value from the inventory as the text that PostgreSQL expects.
 
-    YAML reads on and off as booleans, so booleans are turned back into these words.
+    YAML reads on and off as booleans, so booleans are turned back into these words. A list becomes its items, separated
+    by commas.
     """
     if isinstance(value, bool):
         return "on" if value else "off"
@@ -179,7 +180,8 @@ def find_refused(requested: Mapping[str, Any]) -> Iterator[Problem]:
 def _parse_bytes(text: str, unit: int) -> int:
     """Return the bytes of a size such as ``128MB``, where a plain number counts in units of ``unit`` bytes.
 
-    Returns 0 for a text that is no size, which the trial refuses later.
+    Returns 0 for a text that is no size, which the trial refuses later. A negative number, such as -1 for no limit,
+    gives a negative result.
     """
     match = _SIZE.fullmatch(text.strip())
     if not match:
@@ -191,7 +193,8 @@ def _parse_bytes(text: str, unit: int) -> int:
 def select_too_large(parameters: Mapping[str, str], memory: int) -> dict[str, int]:
     """Return the memory parameters that need more than three quarters of ``memory``, each with its size.
 
-    All sizes are in bytes. The result is empty if ``memory`` is 0, which means unknown.
+    Only ``shared_buffers``, ``work_mem`` and ``maintenance_work_mem`` are checked, each by itself. The result is by
+    name, and all sizes are in bytes. The result is empty if ``memory`` is 0, which means unknown.
     """
     sizes = {name: _parse_bytes(parameters.get(name, ""), unit) for name, unit in _IN_MEMORY.items()}
     return {name: size for name, size in sizes.items() if memory and size > _MOST * memory}
@@ -200,7 +203,9 @@ def select_too_large(parameters: Mapping[str, str], memory: int) -> dict[str, in
 def find_misfits(parameters: Mapping[str, str], volume: int, memory: int) -> Iterator[Problem]:
     """Yield a problem for each way in which the parameters could exhaust a member's memory or fill its volume.
 
-    ``parameters`` is a result of ``make_parameters``. ``volume`` and ``memory`` are in bytes.
+    The problems are a parameter that needs more than three quarters of the memory, WAL that may take more than three
+    quarters of the volume, slots that keep WAL without a limit, and archiving with an empty command. ``parameters`` is
+    a result of ``make_parameters``. ``volume`` and ``memory`` are in bytes.
     """
     for name, size in select_too_large(parameters, memory).items():
         message = f"{name} is {format_size(size)}, but a member has {format_size(memory)} of memory"
@@ -247,7 +252,8 @@ def compare(values: Mapping[str, str], running: Mapping[str, Setting]) -> Differ
     """Return which parameters of a server wait for a restart, and which are overridden.
 
     ``values`` are the desired values, as the trial has shown them. ``running`` must be from a server that has already
-    read these parameters. A value that only holds for the asking session is ignored.
+    read these parameters. A value that only holds for the asking session is ignored. A desired parameter that the
+    server does not know counts as waiting for a restart, and so does a pending parameter that ``values`` lacks.
     """
     found = Differences([name for name, each in running.items() if each.is_pending and name not in values])
     for name, value in values.items():

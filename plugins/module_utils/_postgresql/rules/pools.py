@@ -20,7 +20,11 @@ _SHARE = 0.75  # of the free connections, by default. The others are for clients
 
 
 def _count_free(parameters: Mapping[str, str]) -> int | None:
-    """Return how many connections are left for applications, or None if a parameter is no plain number."""
+    """Return how many connections are left for applications, or None if a parameter is no plain number.
+
+    That is ``max_connections`` without the reserved connections and 20 for our own accounts. The result can be
+    negative.
+    """
     texts = [parameters.get(name, "0") for name in ("superuser_reserved_connections", "reserved_connections")]
     try:
         return int(parameters["max_connections"]) - sum(map(int, texts)) - _OF_OWN_ACCOUNTS
@@ -42,7 +46,8 @@ def check_pools(key: str, requested: int, users: int, parameters: Mapping[str, s
     """Return a risk if all pools together could take more connections than the server leaves for applications.
 
     ``requested`` is the pool size, or 0 for the default. ``users`` is the number of users, and ``parameters`` are all
-    that the members get.
+    that the members get. There is no risk if ``max_connections`` or a number of reserved connections is no plain
+    number.
     """
     size = choose_pool_size(requested, users, parameters)
     free = _count_free(parameters)

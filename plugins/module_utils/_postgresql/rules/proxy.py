@@ -109,7 +109,7 @@ def make_budget(deployment: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def make_external_services(database: Database, context: str, exposure: Exposure) -> list[dict[str, Any]]:
-    """Return the Service for clients outside the clusters, which leads to the proxies in this data plane.
+    """Return a list with the Service for clients outside the clusters, which leads to the proxies in this data plane.
 
     The list is empty if the data plane has no member, or if the exposure is neither a NodePort nor a load balancer.
     """

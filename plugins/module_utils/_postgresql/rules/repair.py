@@ -52,9 +52,9 @@ def may_go_on(members: Members) -> bool:
 def choose_cure(pod: str, history: Sequence[Members], *, is_named: bool) -> tuple[str, str]:
     """Return the cure that the member ``pod`` needs and the reason, or two empty strings if it needs none.
 
-    The cure is NEW_POD, NEW_COPY or NEW_VOLUME. A member that still makes progress by itself gets none. ``history`` has
-    several readings of all members, with the latest last. ``is_named`` says that a person has asked for a new volume
-    for this member, and only then is NEW_VOLUME chosen.
+    The cure is NEW_POD, NEW_COPY or NEW_VOLUME. A member that still makes progress by itself gets none, unless it is
+    named and has a problem with its volume. ``history`` has several readings of all members, with the latest last.
+    ``is_named`` says that a person has asked for a new volume for this member, and only then is NEW_VOLUME chosen.
     """
     states = [each.by_pod[pod] for each in history]
     now = states[-1]
@@ -70,7 +70,11 @@ def choose_cure(pod: str, history: Sequence[Members], *, is_named: bool) -> tupl
 
 
 def _find_volume_problem(member: ObservedMember, members: Members) -> str:
-    """Return a reason for which even a member that works may get a new volume, or an empty string."""
+    """Return a reason for which even a member that works may get a new volume, or an empty string.
+
+    The reasons are a claim that is being deleted, pages with a wrong checksum, and a volume that alone keeps all
+    members read-only.
+    """
     if member.claim and is_being_deleted(member.claim):
         return "the old one is being deleted"
     if member.report and member.report.has_bad_pages:
@@ -120,8 +124,9 @@ def _is_short_alone(member: ObservedMember, members: Members) -> bool:
 def rank_cure(member: ObservedMember, cure: str) -> tuple[bool, int]:
     """Return the key by which cures are sorted: new Pods first, and then the members with the oldest votes.
 
-    The order matters, because whether a member's data may be deleted depends on the other members: on whether they run,
-    and on their votes.
+    The key is a pair of whether ``cure`` is another one than NEW_POD, and the number of the member's vote, which is 0
+    if that is unknown. The order matters, because whether a member's data may be deleted depends on the other members:
+    on whether they run, and on their votes.
     """
     guard = member.report.guard if member.report else None
     return cure != NEW_POD, (guard.number or 0) if guard else 0
@@ -182,7 +187,8 @@ def _find_standstill(states: Sequence[ObservedMember], roles: set[str]) -> str:
 def _keeps_its_position(states: Sequence[ObservedMember]) -> bool:
     """Return whether a standby has replayed nothing during these readings.
 
-    A single answer among timeouts does not show that.
+    Only the readings in which the member is a standby count. The result is False if none of them has a WAL position, or
+    if there is a single answer among timeouts.
     """
     readings = [each.report.lsn for each in states if each.report and each.role == STANDBY]
     answers = [lsn for lsn in readings if lsn]

@@ -95,18 +95,24 @@ class Catalog:
         return bool(self.databases.get(name, {}).get("datallowconn"))
 
     def is_ready(self, entry: Entry) -> bool:
-        """Return whether the SQL database of this entry is open, and already has the owner that the entry names."""
+        """Return whether the SQL database of this entry is open, and already has the owner that the entry names.
+
+        If the entry names no owner, any owner will do.
+        """
         return self.is_open(entry["name"]) and entry["owner"] in ("", self.databases[entry["name"]]["owner"])
 
     def belongs_to_superuser(self, name: str) -> bool:
         """Return whether a superuser owns this SQL database.
 
-        A database that is about to be created counts as belonging to postgres.
+        A SQL database that the catalog lacks counts as belonging to postgres, because it is about to be created.
         """
         return bool(self.roles.get(self.databases.get(name, {}).get("owner", "postgres"), {}).get("rolsuper"))
 
     def list_teams(self, name: str, besides: str) -> list[str]:
-        """Return the users who own this SQL database or objects in it, except for superusers and ``besides``."""
+        """Return the users who own this SQL database or objects in it, except for superusers and ``besides``.
+
+        The names are sorted. The list is empty if the SQL database does not exist.
+        """
         return sorted({*self.databases.get(name, {}).get("teams", ())} - {besides})
 
 
@@ -136,12 +142,16 @@ def show(name: str) -> str:
 
 
 def make_role_change(name: str, *statements: str) -> list[str]:
-    """Return a transaction with these statements, in which no other session changes this role."""
+    """Return the SQL statements of a transaction that locks the role ``name``, and then runs these statements."""
     return _make_transaction(f"pg_authid WHERE rolname = {quote_text(name)}", statements)
 
 
 def make_database_change(name: str, *statements: str) -> list[str]:
-    """Return a transaction with these statements, in which no other session changes this database or its rights."""
+    """Return the SQL of a transaction that runs these statements while no other session can change a SQL database.
+
+    The transaction locks the row of ``name`` in pg_database, which also has the rights on the SQL database. The result
+    is a list of statements.
+    """
     return _make_transaction(f"pg_database WHERE datname = {quote_text(name)}", statements)
 
 
@@ -204,7 +214,8 @@ def find_refused_entries(users: Sequence[Entry], databases: Sequence[Entry]) -> 
 def find_refused_renewals(users: Sequence[Entry], names: Sequence[str]) -> Iterator[Problem]:
     """Yield a problem for each of the users in ``names`` that cannot get a newly generated password.
 
-    A user cannot get one if it is unknown, or if the inventory sets its password.
+    A user cannot get one if the inventory sets its password, or if it is neither present in ``users`` nor one of our
+    own accounts.
     """
     for name in names:
         start = f"postgresql_new_passwords has {show(name)}"
@@ -269,7 +280,9 @@ def _find_database_problems(database: Entry, absent_users: Mapping[str, Entry]) 
 def list_other_options(database: Entry, existing: Entry) -> dict[str, str]:
     """Return the server's value of each unchangeable option of a SQL database that the entry spells differently.
 
-    These options are the encoding and the locales. ``existing`` is what the catalog has about the database.
+    These options are the encoding and the locales. ``existing`` is what the catalog has about the database. The result
+    is by option, and has an empty string for a value that the server has not set. Options that the entry leaves empty
+    are skipped, and so are differences in case and punctuation only.
     """
     stored = {option: existing[key] or "" for option, key in _FIXED.items() if database[option]}
     return {option: value for option, value in stored.items() if _simplify(database[option]) != _simplify(value)}
@@ -281,7 +294,10 @@ def _simplify(name: str) -> str:
 
 
 def make_spelling_query(option: str, value: str) -> list[str]:
-    """Return statements that print in JSON how PostgreSQL would save this option, such as UTF8 for unicode."""
+    """Return statements that print in JSON how PostgreSQL would save this option, such as UTF8 for unicode.
+
+    Only ``encoding`` and ``icu_locale`` are translated. For any other option, the statements print ``value`` unchanged.
+    """
     if option == "encoding":
         return [f"SELECT to_json(pg_encoding_to_char(pg_char_to_encoding({quote_text(value)})))::text"]
     if option == "icu_locale":
@@ -291,7 +307,11 @@ def make_spelling_query(option: str, value: str) -> list[str]:
 
 
 def find_owner_problem(database: Entry, users: Sequence[Entry], catalog: Catalog) -> Problem | None:
-    """Return why this database cannot get the owner of its entry, or None if it can."""
+    """Return why a SQL database cannot get the owner of its entry, with the impact and the cure, or None if it can.
+
+    The reasons are an owner that is neither in the server nor in ``users``, an entry without an owner for a SQL
+    database that a team owns, and objects of the present owner that the new owner could not use.
+    """
     start = f"postgresql_databases has {show(database['name'])}"
     owner = database["owner"]
     existing = catalog.databases.get(database["name"])
@@ -341,7 +361,9 @@ def make_unlock_risk(key: str, name: str, catalog: Catalog, pods: Sequence[str])
 def plan_user(user: Entry, verifier: str, catalog: Catalog) -> Iterator[Step]:
     """Yield the step that creates a user, or that changes its attributes and password if they differ.
 
-    ``verifier`` is that of the new password, or empty if the password stays.
+    ``verifier`` is that of the new password, or empty if the password stays. Attributes that the entry does not name
+    stay as they are. A user that gets REPLICATION also gets a ``wal_sender_timeout`` of one minute. Nothing is yielded
+    if nothing differs.
     """
     name = user["name"]
     existing = catalog.roles.get(user["name"], {})
@@ -389,13 +411,17 @@ def plan_creation(database: Entry) -> Step:
 def _get_privileges(name: str) -> str:
     """Return the privileges that a user of this SQL database gets, as they are written in GRANT.
 
-    With any privilege on the database, another user could lock its row.
+    That is ``CONNECT`` for postgres and the two templates, and ``CONNECT, TEMPORARY`` for any other SQL database. With
+    any privilege on a SQL database, another user could lock its row.
     """
     return "CONNECT" if name in _OWN_DATABASES else "CONNECT, TEMPORARY"
 
 
 def make_grant(name: str, user: str) -> str:
-    """Return the statement that lets this user connect to the database of this name."""
+    """Return the GRANT statement that lets ``user`` connect to the SQL database ``name``.
+
+    Except in postgres and the two templates, the user may also create temporary tables.
+    """
     return f"GRANT {_get_privileges(name)} ON DATABASE {quote_name(name)} TO {quote_name(user)}"
 
 
@@ -442,6 +468,7 @@ def plan_pins(name: str, catalog: Catalog) -> Iterator[Step]:
 
     The owner could otherwise stop Patroni with a setting such as ``lock_timeout``. The step sets these parameters for
     postgres in that database, because what is set for a user in a database outranks what is set for the database.
+    Nothing is yielded if a superuser owns the SQL database, or if these parameters are already set.
     """
     existing = catalog.databases[name]
     missing = [each for each in _PINNED if each in catalog.settings and each not in existing["pinned"]]

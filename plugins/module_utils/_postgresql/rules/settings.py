@@ -93,6 +93,7 @@ def make_patch(observed: Mapping[str, Any], desired: Mapping[str, Any]) -> dict[
     """Return the desired settings of Patroni that differ from the observed ones, with None for a surplus key.
 
     The keys ``pause`` and ``slots`` are left to people, and are ignored. The result is empty if nothing differs.
+    Sections are compared key by key, so the result only has those keys of a section that differ.
     """
     return _select_different({name: each for name, each in observed.items() if name not in _LEFT_TO_PEOPLE}, desired)
 
@@ -223,7 +224,7 @@ def make_configuration(version: int, pod: str) -> dict[str, Any]:
 def make_guard_request(method: str, path: str) -> list[str]:
     """Return a curl command that sends a request to the guard, from inside the container of its member.
 
-    The command fails unless the guard agrees.
+    The command is a list of words, and is not run here. It fails unless the guard agrees.
     """
     options = ["-s", "--fail", "--noproxy", "*", "--unix-socket", str(GUARD_SOCKET), "--request", method]
     return ["curl", *options, f"http://guard/{path}"]

@@ -106,7 +106,7 @@ class Setup:
         """Return all parameters of PostgreSQL that the members get, by name.
 
         The requested parameters win over the defaults, which depend on the version, the sizes, the backups and the
-        slots.
+        slots. All values are text. The parameter ``kubeblocks.parameters`` has a hash of all the others.
         """
         own = (ARCHIVING if self.backup_image else {}) | ({"wal_level": "logical"} if self.is_logical else {})
         if self.backup_image and self.backup_keep_days:

@@ -61,7 +61,8 @@ def make_patch(slots: Sequence[Entry], configured: Mapping[str, Any]) -> dict[st
 def find_changed_slots(slots: Sequence[Entry], existing: Mapping[str, Sequence[str]]) -> Iterator[Problem]:
     """Yield a problem for each existing slot to which the inventory gives another SQL database or plugin.
 
-    Patroni would replace such a slot. ``existing`` has the database and the plugin of each slot in the primary.
+    Patroni would replace such a slot. ``existing`` has the database and the plugin of each slot in the primary. A slot
+    that ``existing`` lacks, or whose state is absent, is skipped.
     """
     for name, slot in select(slots).items():
         requested = [slot["database"], slot["plugin"] if slot["database"] else ""]

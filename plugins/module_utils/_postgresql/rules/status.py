@@ -25,12 +25,16 @@ PENDING_RESTART = "status.pending_restart"
 
 
 def find_alarms(key: str, samples: Sequence[MemberSample]) -> list[Finding]:
-    """Return a finding for each primary that completes no commit."""
+    """Return a finding for each primary that completes no commit.
+
+    Such a primary hangs, has no replica that confirms its commits, or has waited for one for 10 seconds. Members that
+    have not answered are skipped, so an empty list does not show that writes work.
+    """
     return [alarm for report in get_reports(samples).values() if (alarm := _find_alarm(key, report))]
 
 
 def _find_alarm(key: str, report: Report) -> Finding | None:
-    """Return why this member completes no commit although it is the primary, or None."""
+    """Return a finding that says why this member completes no commit although it is the primary, or None."""
     progress = report.guard.progress if report.guard else Progress()
     if progress.stalled >= STALL_SECONDS:
         message = f"{report.pod} hangs, or its WAL has not reached its disk for {progress.stalled:.0f} s"
@@ -48,7 +52,10 @@ def _find_alarm(key: str, report: Report) -> Finding | None:
 
 
 def find_unsafe(key: str, samples: Sequence[MemberSample]) -> list[Finding]:
-    """Return a failure for each member that runs with parameters with which commits can be lost."""
+    """Return a failure for each member that runs with parameters with which commits can be lost.
+
+    A member whose server has not answered is skipped.
+    """
     findings = []
     for pod, report in get_reports(samples).items():
         if report.unsafe:
@@ -61,7 +68,8 @@ def find_unsafe(key: str, samples: Sequence[MemberSample]) -> list[Finding]:
 def find_dangers(key: str, samples: Sequence[MemberSample]) -> list[Finding]:
     """Return a failure for each reason why the members could lose commits, or could not elect a new primary.
 
-    The reasons are unsafe parameters, and healthy replicas whose guards do not reach each other.
+    The reasons are unsafe parameters, and healthy replicas whose guards do not reach each other. Members that have not
+    answered are skipped.
     """
     findings = find_unsafe(key, samples)
     # The primary is replaced by two members that reach each other.
@@ -102,6 +110,7 @@ def find_foreign_slots(key: str, samples: Sequence[MemberSample]) -> list[Findin
     """Return a note if the members have replication slots that are not in the inventory.
 
     These are slots that Patroni keeps, and logical slots. ``site`` leaves them alone, because somebody may need them.
+    One finding names all such slots. Members that do not answer or do not reach the coordinator are skipped.
     """
     names: set[str] = set()
     for report in get_reports(samples).values():
@@ -118,7 +127,11 @@ def find_foreign_slots(key: str, samples: Sequence[MemberSample]) -> list[Findin
 
 
 def find_missing_slots(key: str, samples: Sequence[MemberSample]) -> list[Finding]:
-    """Return a finding for each member that lacks a replication slot of the inventory, or the WAL of that slot."""
+    """Return a finding for each member that lacks a replication slot of the inventory, or the WAL of that slot.
+
+    The slots of the inventory are those that are marked as declared in Patroni's configuration. A member is skipped if
+    its server has not answered, or if it does not reach the coordinator.
+    """
     findings = []
     for pod, report in get_reports(samples).items():
         missing = [clean_text(name) for name in list_declared_slots(report.settings) if name not in report.slots]
@@ -129,7 +142,12 @@ def find_missing_slots(key: str, samples: Sequence[MemberSample]) -> list[Findin
 
 
 def find_member_warnings(key: str, samples: Sequence[MemberSample]) -> list[Finding]:
-    """Return a warning for each problem of the members that does not stop writes yet."""
+    """Return a warning for each problem of the members that does not stop writes yet.
+
+    The problems are a pending restart, errors in the configuration, parameters that could not be checked, failing
+    archiving, pages with a wrong checksum, a replica that would be read-only as the primary, and a paused Patroni.
+    Members that have not answered are skipped.
+    """
     reports = get_reports(samples)
     findings = [finding for report in reports.values() for finding in _warn_of_member(key, report)]
     if not find_read_only(key, samples):
@@ -171,7 +189,8 @@ def _warn_of_member(key: str, report: Report) -> Iterator[Finding]:
 def find_other_parameters(key: str, samples: Sequence[MemberSample], desired: Mapping[str, Any]) -> list[Finding]:
     """Return a warning if Patroni has other parameters, or another failover time, than the Cluster.
 
-    ``desired`` is Patroni's dynamic configuration according to the setup in the Cluster.
+    ``desired`` is Patroni's dynamic configuration according to the setup in the Cluster. Members that do not answer or
+    do not reach the coordinator are skipped.
     """
     observed = {make_settings_id(report.settings) for report in get_reports(samples).values() if report.settings}
     if observed <= {make_settings_id(desired)}:
@@ -182,7 +201,10 @@ def find_other_parameters(key: str, samples: Sequence[MemberSample], desired: Ma
 
 
 def find_outdated(key: str, samples: Sequence[MemberSample], definition: str) -> list[Finding]:
-    """Return a warning if members still have Pods of another ComponentDefinition than the Cluster's ``definition``."""
+    """Return a warning if members still have Pods of another ComponentDefinition than the Cluster's ``definition``.
+
+    One finding names all such members. Members that have not answered are skipped.
+    """
     pods = [pod for pod, report in get_reports(samples).items() if report.definition != definition]
     if not pods:
         return []

@@ -110,10 +110,10 @@ def run_all_checks(
 
 
 def _check_identities(contexts: Mapping[str, ContextSpec], facts: Mapping[str, ContextFacts]) -> list[Finding]:
-    """Check that each context leads to the right cluster.
+    """Return findings for contexts that lead to the wrong cluster.
 
     The identities are compared with each other, with the record of contexts, and with the control plane that each data
-    plane names in its annotation.
+    plane names in its annotation. Contexts with an error or without a known identity are skipped.
     """
     answered = {name: observed for name, observed in facts.items() if not observed["error"] and observed["uid"]}
     planes = {name: context.plane for name, context in contexts.items()}
@@ -133,7 +133,10 @@ def _check_identities(contexts: Mapping[str, ContextSpec], facts: Mapping[str, C
 
 
 def _check_taken_names(names: Mapping[str, str], control: Mapping[str, Any]) -> list[Finding]:
-    """Check that no new Cluster has the name of a deleted one whose members are still in a marked context."""
+    """Return findings if a new Cluster has the name of a deleted one whose members are still in a marked context.
+
+    ``names`` maps each context to its host, and ``control`` has the facts of the control plane.
+    """
     marks = control.get("marks", {})
     missing = [database for database, cluster in control.get("clusters", {}).items() if cluster is None]
     return check_taken_names(names, find_former_clusters(marks, {}, list(marks)), missing)
@@ -150,7 +153,7 @@ def _get_control_plane(contexts: Mapping[str, ContextSpec], facts: Mapping[str, 
 
 
 def _check_line(facts: Mapping[str, ContextFacts], spec: PreflightSpec) -> list[Finding]:
-    """Check that the requested release series of KubeBlocks has the needed features, and is the installed one."""
+    """Return findings if the requested release series lacks a needed feature, or another is installed."""
     requested = {
         release_series.TLS: any(each.tls for each in spec.databases if not each.etcd),
         release_series.POSTGRESQL: any(each.etcd for each in spec.databases),
@@ -166,9 +169,10 @@ def _check_line(facts: Mapping[str, ContextFacts], spec: PreflightSpec) -> list[
 def _check_crds(
     contexts: Mapping[str, ContextSpec], facts: Mapping[str, ContextFacts], spec: PreflightSpec
 ) -> list[Finding]:
-    """Check that data planes have no CRDs of KubeBlocks before 1.1, and the control plane's CRDs from 1.1 on.
+    """Return findings if a data plane has KubeBlocks' CRDs before 1.1, or lacks the control plane's from 1.1 on.
 
-    A data plane that is the control plane's own cluster is not checked.
+    A data plane is skipped if its CRDs were not read, or if it is the control plane's own cluster, or may be while the
+    identity of the control plane is unknown. From 1.1 on, the check only runs with ``spec.experimental``.
     """
     control = _get_control_plane(contexts, facts)
     own_data_plane = find_control_plane_data_plane(contexts, facts)
@@ -192,9 +196,12 @@ def _check_context(
     spec: PreflightSpec,
     endpoints: Mapping[str, Mapping[str, str]],
 ) -> list[Finding]:
-    """Run the checks that concern a single context, unless the context is skipped.
+    """Run the checks that concern a single context, and return their findings.
 
-    ``endpoints`` says how the operator reaches each data plane.
+    The checks cover permissions, the renewal of tokens, namespaces, nodes, Pods, pull Secrets, installed operators and
+    Helm releases, and in a data plane also its address, storage and IPv6. A skipped context gets no findings, and a
+    context with an ``error`` only those about that error and its kubeconfig. ``endpoints`` says how the operator
+    reaches each data plane.
     """
     name = context.name
     if "skipped" in facts:
@@ -225,7 +232,11 @@ def _check_context(
 def _check_sums(
     contexts: Mapping[str, ContextSpec], facts: Mapping[str, ContextFacts], databases: Sequence[PlannedDatabase]
 ) -> list[Finding]:
-    """Work out how many members each data plane gets, and check that all Pods fit into each data plane."""
+    """Return findings for data planes whose nodes or quotas have no room for the Pods of all databases together.
+
+    The number of members in each data plane follows from the placements. A data plane whose Pods were not tried in a
+    dry run gets no findings.
+    """
     data = {each.context: name for name, each in contexts.items() if each.plane == "data"}
     control = _get_control_plane(contexts, facts)
     placed = dict[str, Database]()
@@ -248,7 +259,11 @@ def _check_sums(
 def _check_storage_of_databases(
     context: ContextSpec, facts: ContextFacts, databases: Sequence[PlannedDatabase]
 ) -> list[Finding]:
-    """Check that a data plane has, or can get a copy of, the StorageClass that each of its databases needs."""
+    """Return findings if a data plane lacks a usable StorageClass for a database, or a copy's name is taken.
+
+    For a planned copy, its original is checked. A PostgreSQL is skipped if its requested placement leaves out this data
+    plane, but an etcd never is. There are no findings if the StorageClasses were not read.
+    """
     if "default_classes" not in facts:
         return []
     placed = [each for each in databases if not each.etcd or context.context in (each.placement or [context.context])]
@@ -261,7 +276,11 @@ def _check_storage_of_databases(
 
 
 def _check_storage(name: str, facts: ContextFacts, storage_class: str, engine: str) -> list[Finding]:
-    """Check that a StorageClass, or the default class if none is named, exists and can create volumes."""
+    """Return findings if the named StorageClass, or else the default one, is missing or cannot create volumes.
+
+    Several default classes get a warning if none is named. ``name`` is the host that the findings name, and ``engine``
+    begins the name of the variable that they suggest.
+    """
     findings = check_storage_classes(name, facts["default_classes"], storage_class, facts["storage_classes"], engine)
     chosen = storage_class or next(iter(facts["default_classes"]), "")
     provisioner = facts["provisioners"].get(chosen)
@@ -271,9 +290,11 @@ def _check_storage(name: str, facts: ContextFacts, storage_class: str, engine: s
 def _check_all_contexts(
     contexts: Mapping[str, ContextSpec], facts: Mapping[str, ContextFacts], spec: PreflightSpec
 ) -> list[Finding]:
-    """Run the checks that compare several contexts with each other or with the requested settings.
+    """Return the findings of the checks that compare several contexts with each other or with the requested settings.
 
-    They cover versions, networks, clocks, expiry, the operator's values and the objects of deleted databases.
+    The checks cover versions, networks, clocks, the expiry of CAs, credentials and tokens, the operator's values, the
+    ClusterRole of database Pods and the objects of deleted databases. Contexts with an error or without a known
+    identity are skipped.
     """
     answered = {
         name: context_facts
@@ -315,7 +336,10 @@ def _check_all_contexts(
 
 
 def _has_only_services(database: str, facts: Iterable[ContextFacts]) -> bool:
-    """Return whether a deleted database has left nothing but Services in the data planes, which site can delete."""
+    """Return whether a deleted database has left nothing but Services in the data planes, which site can delete.
+
+    The result is also True if the database has left nothing. ``database`` is ``namespace/name``.
+    """
     objects = [item for context_facts in facts for item in context_facts.get("orphans", {}).get(database, [])]
     return all(item.startswith("Service ") for item in objects)
 
@@ -323,7 +347,7 @@ def _has_only_services(database: str, facts: Iterable[ContextFacts]) -> bool:
 def _check_load_balancers(
     contexts: Mapping[str, ContextSpec], facts: Mapping[str, ContextFacts], spec: PreflightSpec
 ) -> list[Finding]:
-    """Check the annotations and address pools of load balancers, and look for conflicts with other controllers."""
+    """Return findings about the annotations, address pools, class and other controllers of load balancers."""
     etcds = [each for each in spec.databases if not each.etcd]
     findings = list[Finding]()
     for each in etcds:
@@ -355,7 +379,11 @@ def _check_load_balancers(
 def _check_exposures(
     contexts: Mapping[str, ContextSpec], facts: Mapping[str, ContextFacts], etcd: PlannedDatabase, accept: Sequence[str]
 ) -> list[Finding]:
-    """Check the load balancers between the members of one etcd, and the load balancers for its clients."""
+    """Return findings about the load balancers between the members of one etcd, and about those for its clients.
+
+    The findings cover shared addresses, a missing subnet, addresses on the internet, and clouds that the inventory does
+    not name. ``accept`` has the ids of accepted findings, and only suppresses the note about the closed client port.
+    """
     findings = []
     peers = ClientsSpec(
         exposure=etcd.peer_exposure, clouds=etcd.peer_clouds, scope=etcd.peer_scope, annotations=etcd.peer_annotations
@@ -390,9 +418,10 @@ def _get_placement(database: PlannedDatabase, control: Mapping[str, Any], data_p
 
 
 def _check_clouds(name: str, facts: ContextFacts, settings: Mapping[str, ClientsSpec]) -> list[Finding]:
-    """Check that the cloud of a data plane would not put load balancers on the internet that should be internal.
+    """Return findings if the cloud of a data plane may put load balancers on the internet that should be internal.
 
-    ``settings`` maps a prefix of variables, such as ``etcd_peer``, to how those variables expose the members.
+    ``settings`` maps a prefix of variables, such as ``etcd_peer``, to how those variables expose the members. There are
+    no findings if the cluster has address pools of Cilium, or a MetalLB that this collection did not install.
     """
     if facts.get("cilium_pools") or facts.get("metallb_namespaces"):
         return []  # Cilium or MetalLB creates the load balancers, and not the cloud
@@ -406,7 +435,7 @@ def _check_clouds(name: str, facts: ContextFacts, settings: Mapping[str, Clients
 
 
 def _select_known(answered: Mapping[str, Mapping[str, Any]], key: str) -> dict[str, float]:
-    """Return the value of one fact for each context in which that fact is known."""
+    """Map the name of each host to its fact ``key``, and leave out the hosts in which that fact is missing or None."""
     return {name: facts[key] for name, facts in answered.items() if facts.get(key) is not None}
 
 
@@ -416,7 +445,11 @@ def _check_failure_domains(
     spec: PreflightSpec,
     engines: Mapping[str, EngineRules],
 ) -> list[Finding]:
-    """Check which data planes can fail together, and which failures the placement of each database survives."""
+    """Return findings about data planes that can fail together, and about the placement of each database.
+
+    The findings also cover API servers in one subnet, and contexts that the operator uses but the inventory has
+    dropped. ``_check_placements`` says what is checked for a database.
+    """
     data = {entry.context: entry for entry in contexts.values() if entry.plane == "data"}
     facts_by_context = {
         context: {**facts[entry.name], "uids": [facts[entry.name].get("uid") or ""]}
@@ -445,10 +478,11 @@ def _check_placements(
     domains: Mapping[str, str],
     complete: Collection[str],
 ) -> list[Finding]:
-    """Check that the placement and the number of members of each database are possible, safe and unchanged.
+    """Return findings on whether the placement and the size of each database are possible, safe and unchanged.
 
-    ``domains`` maps every data plane to its failure domain. ``complete`` lists the data planes whose facts are
-    complete.
+    A PostgreSQL also gets a finding if its coordinator is unknown. ``domains`` maps every data plane to its failure
+    domain. ``complete`` lists the data planes whose nodes are known. An etcd with any other data plane in its placement
+    gets only failures, and no warnings or notes about its safety.
     """
     placements = {f"{each.namespace}/{each.name}": _get_placement(each, control, list(domains)) for each in databases}
     findings = list[Finding]()
@@ -478,7 +512,11 @@ def _check_placements(
 def _check_cluster_change(
     database: PlannedDatabase, existing: Mapping[str, Any] | None, placement: Sequence[str], component: str
 ) -> list[Finding]:
-    """Check the requested placement and number of members against those of the existing Cluster, if any."""
+    """Return findings if the requested placement or number of members differs from that of the existing Cluster.
+
+    ``existing`` is the summary of the Cluster, and with None there are no findings. ``component`` names the component
+    whose replicas are compared.
+    """
     if not existing:
         return []
     findings = check_placement_change(existing["placement"], placement)
@@ -486,6 +524,9 @@ def _check_cluster_change(
 
 
 def sort_by_severity(findings: Sequence[Finding]) -> list[Finding]:
-    """Return the findings with failures first, then warnings, then notes, and otherwise in the given order."""
+    """Return the findings with failures first, then warnings, then notes, and otherwise in the given order.
+
+    A finding with the severity ``act``, which only ``status`` uses, raises KeyError.
+    """
     order = {Severity.FAIL: 0, Severity.WARN: 1, Severity.INFO: 2}
     return sorted(findings, key=lambda finding: order[finding.severity])

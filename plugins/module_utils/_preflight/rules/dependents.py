@@ -40,7 +40,8 @@ def check_dependent(
 def check_coordinator(database: PlannedDatabase, declared: Collection[str], control: ContextFacts) -> list[Finding]:
     """Return a finding if the coordinator of a new database is neither in the inventory nor in the control plane.
 
-    ``declared`` has the databases of this run, as ``namespace/name``.
+    ``declared`` has the databases of this run, as ``namespace/name``. The list is empty if the database already has a
+    Cluster, or if the Clusters of the control plane could not be read.
     """
     key = f"{database.namespace}/{database.name}"
     if (

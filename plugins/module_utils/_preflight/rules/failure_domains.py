@@ -56,7 +56,8 @@ def assign_domains(contexts: Sequence[str], shared: Sequence[Tie], declared: Map
     """Map each context to the name of its failure domain, from the ties and the domains that the user declares.
 
     Contexts that are tied, or are declared to be in one domain, get the same name. A tie that is not certain is ignored
-    between two contexts that are declared to be in different domains.
+    between two contexts that are declared to be in different domains. The name consists of the declared domains of the
+    group, or else of its contexts, joined with ``+``.
     """
     groups = {context: {context} for context in contexts}
     pairs = [
@@ -81,7 +82,10 @@ def _are_declared_apart(one: str, other: str, declared: Mapping[str, str]) -> bo
 
 
 def _is_bound(one: str, contexts: Sequence[str], declared: Mapping[str, str]) -> bool:
-    """Return whether a context is tied to another of ``contexts`` without both having a declared failure domain."""
+    """Return whether ``contexts`` has another context such that it or ``one`` has no declared failure domain.
+
+    ``contexts`` are those of one tie. A tie that is not certain only gets a warning for such a context.
+    """
     return any(other != one and not (one in declared and other in declared) for other in contexts)
 
 

@@ -100,10 +100,11 @@ def check_probe_problem(name: str, problem: Mapping[str, str] | None) -> list[Fi
 
 
 def check_round_trips(trips: Mapping[tuple[str, str], Sequence[float]]) -> list[Finding]:
-    """Return one finding for all pairs of data planes without a connection, and one for the slowest pair.
+    """Return one note for all pairs of data planes without a connection, and one finding for the slowest pair.
 
-    ``trips`` maps each pair of source and target to the milliseconds of several attempts. The list is empty if the
-    target was not reached.
+    ``trips`` maps each pair of source and target to the milliseconds of several attempts, or to an empty list if the
+    target was not reached. Each of the two findings is left out if there is no such pair. ``_check_slowest`` says how
+    serious the second one is.
     """
     findings = []
     unreachable = sorted(f"{source} to {target}" for (source, target), tries in trips.items() if not tries)
@@ -123,7 +124,11 @@ def check_round_trips(trips: Mapping[tuple[str, str], Sequence[float]]) -> list[
 
 
 def _check_slowest(trips: Mapping[tuple[str, str], Sequence[float]]) -> Finding:
-    """Rate the slowest median round trip against etcd's heartbeat and election timeout, and return a finding."""
+    """Rate the slowest median round trip against etcd's heartbeat and election timeout, and return a finding.
+
+    The finding is a note up to 100 ms, a failure from 500 ms on, and a warning in between. ``trips`` maps each pair of
+    source and target to milliseconds, and neither it nor one of its lists may be empty.
+    """
     medians = {pair: median(tries) for pair, tries in trips.items()}
     pair = max(medians, key=lambda pair: medians[pair])
     longest = max(max(tries) for tries in trips.values())

@@ -169,7 +169,11 @@ def check_pools(pools: Mapping[str, Sequence[str]], clusters: Mapping[str, Mappi
 
 
 def _describe_overlaps(networks: Sequence[Network], owner: str, entry: Mapping[str, Any]) -> list[str]:
-    """Describe in words which Pod networks, Service networks and nodes of a cluster overlap with a range."""
+    """Describe in words which Pod networks, Service networks and nodes of a cluster overlap with a range.
+
+    The result has at most one text for each of the three kinds, such as ``contains nodes of k8s-1 (10.0.0.1)``.
+    ``networks`` make up the range, ``owner`` is the name of the cluster, and ``entry`` has its facts.
+    """
     overlaps = []
     for kind, key in (("pod", "pod_networks"), ("service", "service_networks")):
         overlapping = [

@@ -44,7 +44,10 @@ def check_operator_values(values: Mapping[str, Any], data_planes: Sequence[str])
 
 
 def _check_value_types(values: Mapping[str, Any]) -> list[tuple[str, str]]:
-    """Return a message and an impact for each value of a type that the chart does not accept."""
+    """Return a message and an impact for each value of a type that the chart does not accept.
+
+    Only ``multiCluster``, ``image`` and ``image.imagePullSecrets`` are checked.
+    """
     image = values.get("image") or {}
     secrets = image.get("imagePullSecrets") or [] if isinstance(image, Mapping) else []
     problems = [

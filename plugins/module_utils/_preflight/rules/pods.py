@@ -127,7 +127,10 @@ def check_network_policies(name: str, pods: Mapping[str, Any], api_ports: Sequen
 
 
 def _check_traffic(name: str, pods: Mapping[str, Any], traffic: _Traffic) -> list[Finding]:
-    """Return a warning if NetworkPolicies select these Pods, and none of their rules allows a needed port."""
+    """Return a warning if NetworkPolicies select these Pods, and at least one needed port is allowed by no rule.
+
+    The list has one finding that names all blocked ports, or is empty.
+    """
     direction = traffic.direction
     isolating = select_isolating(pods["policies"], traffic.labels, direction)
     rules = [rule for policy in isolating for rule in policy["spec"].get(direction) or []]

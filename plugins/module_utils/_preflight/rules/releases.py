@@ -19,7 +19,7 @@ def check_releases(name: str, releases: Iterable[Mapping[str, Any]]) -> list[Fin
 
     Each release has ``name``, ``namespace``, ``status``, ``interrupted`` (whether a killed run of this collection has
     left it) and ``in_progress``. That is None, or has the ``run`` that is changing the release and the ``minutes`` of
-    its Lease.
+    its Lease. The finding is a note for an interrupted release, and otherwise a failure.
     """
     return [_check_pending_release(name, each) for each in releases if each["status"].startswith("pending-")]
 

@@ -13,7 +13,10 @@ from ..._findings.finding import Finding, Severity
 
 
 def list_skipped_vantages(vantages: Mapping[str, Mapping[str, Any]]) -> list[str]:
-    """Return a line of text for each cluster that was not checked from inside, with the reason."""
+    """Return a line of text for each cluster that was not checked from inside, with the reason.
+
+    Only the ``method`` ``not_checked`` counts. A cluster whose Pod was tried and gave no answer gets no line.
+    """
     return [
         f"{name}: not checked from inside: {vantage['reason']}"
         for name, vantage in vantages.items()
@@ -22,9 +25,10 @@ def list_skipped_vantages(vantages: Mapping[str, Mapping[str, Any]]) -> list[str
 
 
 def format_findings(findings: Sequence[Finding], blocking_findings: Sequence[Finding]) -> list[str]:
-    """Return the lines of a table with the severity, context, id and message of each finding.
+    """Return the lines of a table with the severity, subject, id and message of each finding.
 
-    A failure that is not among ``blocking_findings`` is shown as ``accepted``.
+    A failure that is not among ``blocking_findings`` is shown as ``accepted``. The table has no header. Without
+    findings, the only line is ``preflight: no findings``.
     """
     if not findings:
         return ["preflight: no findings"]

@@ -49,7 +49,7 @@ class Demand:
 
 
 def _get_section(resources: Mapping[str, Any], name: str) -> Mapping[str, Any]:
-    """Return the ``requests`` or ``limits`` of a container, or nothing if they are not a dictionary.
+    """Return the ``requests`` or ``limits`` of a container, or an empty dictionary if they are not a dictionary.
 
     Another check reports resources that have the wrong form.
     """
@@ -57,12 +57,18 @@ def _get_section(resources: Mapping[str, Any], name: str) -> Mapping[str, Any]:
 
 
 def _count(quantity: object) -> int:
-    """Return a quantity of Kubernetes in thousandths of its unit."""
+    """Return a quantity of Kubernetes in thousandths of its unit.
+
+    None and "" give 0. Raises ModuleError if the value is not a quantity.
+    """
     return round(1000 * parse_quantity(quantity))
 
 
 def _add_up(demands: Iterable[Demand]) -> Counter[str]:
-    """Return what all Pods of these demands count in a ResourceQuota together, in thousandths."""
+    """Return what all Pods of these demands count in a ResourceQuota together, in thousandths.
+
+    The keys are those of ``Demand.each``, such as ``pods`` and ``requests.cpu``.
+    """
     return sum((each.each for each in demands for _pod in range(each.count)), Counter())
 
 
@@ -81,7 +87,7 @@ def check_room(name: str, nodes: Sequence[Mapping[str, Any]], demands: Sequence[
     """Return findings if no node matches the selector and tolerations of these Pods, or the nodes are too small.
 
     Each of ``nodes`` has ``labels``, ``taints`` and ``allocatable``. All ``demands`` must have the same selector and
-    tolerations. What other Pods use is not counted.
+    tolerations. What other Pods use is not counted. There are no findings if ``nodes`` or ``demands`` is empty.
     """
     if not (nodes and demands):
         return []
@@ -104,7 +110,11 @@ def check_room(name: str, nodes: Sequence[Mapping[str, Any]], demands: Sequence[
 
 
 def _find_shortage(resource: str, nodes: Sequence[Mapping[str, Any]], demands: Sequence[Demand]) -> list[str]:
-    """Return messages for Pods that request more of a resource than any node has, or than all nodes have together."""
+    """Return messages for Pods that request more of a resource than any node has, or than all nodes have together.
+
+    ``resource`` is ``cpu`` or ``memory``. The sum is only reported if each Pod alone fits. The list is empty if a node
+    has not reported how much it has.
+    """
     sizes = [_count(node["allocatable"].get(resource)) for node in nodes]
     key = f"requests.{resource}"
     if not all(sizes):  # a node has not reported it yet
@@ -168,16 +178,20 @@ def check_openshift(name: str, namespaces: Sequence[str]) -> list[Finding]:
 
 
 def _is_running(facts: ContextFacts, pods: Mapping[str, Any]) -> bool:
-    """Return whether the operator or the database that ``pods`` describes already has Pods in this cluster."""
+    """Return whether the operator or the database that ``pods`` describes already has Pods in this cluster.
+
+    A database counts as having none if its objects were not read.
+    """
     existing = facts.get("orphans", {}).get(pods["owner"], [])
     return bool(pods.get("running", any(item.startswith("Pod ") for item in existing)))
 
 
 def check_pods(name: str, facts: ContextFacts, operator_servers: Sequence[str]) -> list[Finding]:
-    """Check that a cluster would accept the Pods that this run creates, and would let their traffic pass.
+    """Return findings if a cluster would refuse the Pods that this run creates, or would block their traffic.
 
-    For an operator that does not run yet, a node must also have room. ``name`` is the host that the findings name.
-    ``operator_servers`` are the URLs of the API servers that the operator uses.
+    The findings also cover a missing PriorityClass and the user IDs of OpenShift. Only the first refused kind of Pod of
+    each database is reported. For an operator that does not run yet, a node must also have room. ``name`` is the host
+    that the findings name. ``operator_servers`` are the URLs of the API servers that the operator uses.
     """
     findings = check_priority_class(name, facts.get("missing_priority_class", ""))
     findings += check_openshift(name, facts.get("assigned_namespaces", []))
@@ -195,9 +209,10 @@ def check_pods(name: str, facts: ContextFacts, operator_servers: Sequence[str]) 
 
 
 def check_sum(name: str, facts: ContextFacts, members: Mapping[str, int]) -> list[Finding]:
-    """Check that the Pods of all databases together fit on the nodes and into the quotas of a data plane.
+    """Return findings if the Pods of all databases together exceed the nodes or the quotas of a data plane.
 
-    ``members`` says how many members each database has in this data plane, by ``namespace/name``.
+    ``members`` says how many members each database has in this data plane, by ``namespace/name``. Proxies, keepers and
+    one temporary Pod per namespace count too. There are no findings if ``facts`` has no ``pods``.
     """
     entries = [pods for pods in facts.get("pods", []) if "others" in pods]
     demands = [demand for pods in entries for demand in _list_demands(pods, members[pods["owner"]])]
@@ -211,7 +226,11 @@ def check_sum(name: str, facts: ContextFacts, members: Mapping[str, int]) -> lis
 
 
 def _list_demands(pods: Mapping[str, Any], members: int) -> list[Demand]:
-    """Return a Demand for each kind of Pod that one database has in a data plane with this many members."""
+    """Return a Demand for each kind of Pod that one database has in a data plane with this many members.
+
+    ``pods`` is the result of ``read_member_pods``. With 0 members, only the proxies remain. All Pods of one kind count
+    with the spec of the first.
+    """
     owner = pods["owner"]
     namespace = pods["namespace"]
     demands = [Demand(f"the members of {owner}", namespace, members, pods["spec"])] if members else []

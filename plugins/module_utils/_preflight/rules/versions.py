@@ -89,7 +89,9 @@ def check_line(series: ReleaseSeries, features: Collection[str], installed: Mapp
 def check_kubernetes_versions(versions: Mapping[str, str]) -> list[Finding]:
     """Return a finding for each Kubernetes that is too old, and one if the clusters differ in their minor version.
 
-    ``versions`` maps the name of each cluster to the version of its API server.
+    ``versions`` maps the name of each cluster to the version of its API server. Versions that cannot be parsed are
+    skipped. A version before 1.25 is a failure. A difference is a warning beyond two minor versions, and otherwise a
+    note.
     """
     minors = {name: parse_minor(version)[1] for name, version in versions.items() if parse_minor(version) != (0, 0)}
     findings = [
@@ -146,7 +148,7 @@ def check_equal_crds(name: str, data_plane: Mapping[str, str], control: Mapping[
     """Return findings if CRDs of KubeBlocks are missing in a data plane, or differ from the control plane's.
 
     This check is for KubeBlocks 1.1 and newer. ``data_plane`` and ``control`` map the name of each CRD to a digest of
-    its versions.
+    its versions. If ``control`` is empty, there is only a finding if the data plane has no CRDs either.
     """
     absent = sorted(set(control) - set(data_plane)) if control else [] if data_plane else ["any"]
     differing = sorted(crd for crd in set(control) & set(data_plane) if control[crd] != data_plane[crd])

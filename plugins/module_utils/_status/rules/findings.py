@@ -79,12 +79,19 @@ class DatabaseStatus:
 
     @property
     def alarms(self) -> list[Finding]:
-        """Return the reasons why the unmarked members refuse writes although they run."""
+        """Return a list with a Finding for each reason why the unmarked members refuse writes although they run.
+
+        The engine decides that. Examples are the alarm NOSPACE of an etcd, and a primary of a PostgreSQL that completes
+        no commit.
+        """
         return self.engine.find_alarms(self.name, self.counted)
 
     @property
     def can_write(self) -> bool:
-        """Return whether an unmarked member is known to work with a quorum, and the engine reports no alarm."""
+        """Return whether an unmarked member is known to work with a quorum, and the engine reports no alarm.
+
+        The result is also False if nothing is known of the members. ``is_unknown`` tells these cases apart.
+        """
         return any(sample["linearizable"] for sample in self.counted) and not self.alarms
 
     @property
@@ -115,7 +122,8 @@ class DatabaseStatus:
     def is_overdue(self, now: float) -> bool:
         """Return whether a certificate that this collection has issued has less than a quarter of its life left.
 
-        ``now`` is in seconds since the epoch.
+        ``now`` is in seconds since the epoch. The certificates of marked members do not count, and the result is False
+        if no certificate is known.
         """
         times = [self.expiry.get("overdue", 0), *(each.get("overdue", 0) for each in self.counted)]
         return any(0 < each <= now for each in times)
@@ -123,7 +131,8 @@ class DatabaseStatus:
     def find_problems(self, replicas: int) -> list[Finding]:
         """Return a warning for each reason why the unmarked members do not form one healthy database.
 
-        ``replicas`` is the number of members to expect if the Cluster is unknown.
+        The warnings are findings with the id ``status.members``. Without a sample of an unmarked member, the only one
+        says that no members were found. ``replicas`` is the number of members to expect if the Cluster is unknown.
         """
         unavailable = len(self.database.unavailable_members(self.marked))
         lines = ["no members were found"]
@@ -163,7 +172,11 @@ def find_failures(statuses: Sequence[DatabaseStatus], states: States) -> list[st
 
 
 def _list_former(status: DatabaseStatus) -> list[str]:
-    """Return the marked contexts in which another database of this name works, such as one that was given up."""
+    """Return the marked contexts in which another database of this name works, such as one that was given up.
+
+    Such a context has a working member with a cluster ID that no working unmarked member has. The list is sorted, and
+    is empty if no unmarked member works.
+    """
     working = [each for each in status.samples if each["linearizable"] and each["cluster_id"]]
     own_ids = {each["cluster_id"] for each in working if each["context"] not in status.marked}
     return sorted({each["context"] for each in working if own_ids and each["cluster_id"] not in own_ids})
@@ -185,7 +198,8 @@ def list_actions(statuses: Sequence[DatabaseStatus], states: States, late: Seque
     """Return a finding for each problem of the clusters and databases that needs an action, the most important first.
 
     ``late`` has a finding for each certificate and token that ``site`` must renew. These come first, unless a cluster
-    does not respond and is not marked, because ``site`` refuses to run then.
+    does not respond and is not marked, because ``site`` refuses to run then. If no cluster responds, the only finding
+    says so, and ``late`` is left out.
     """
     if all(state["error"] for state in states.values()):
         cure = "Check the network of this host and your login: kubectl get nodes"
@@ -245,7 +259,9 @@ def _check_former(status: DatabaseStatus) -> list[Finding]:
 def _diagnose(status: DatabaseStatus, unreachable: Collection[str]) -> list[Finding]:
     """Return a finding for each problem of one database and its members, with what to do about it.
 
-    Members in the contexts ``unreachable`` are not reported as missing.
+    There is only one finding if the Cluster does not exist, if the credential may not ask a member, or if it is unknown
+    whether the database can write. Members in marked contexts are skipped, and those in the contexts ``unreachable``
+    are not reported as missing.
     """
     key = status.name
     database = status.database
@@ -294,7 +310,11 @@ def _report_absence(status: DatabaseStatus) -> Finding:
 
 
 def _diagnose_member(status: DatabaseStatus, sample: MemberSample) -> Finding | None:
-    """Return what is wrong with one member and what to do, or None if the member itself needs no action."""
+    """Return a Finding that says what is wrong with one member and what to do, or None if it needs no action.
+
+    A member needs an action if its state is unknown, if it is being evicted, if it is broken, or if its volume is full.
+    A member that answers without a quorum only counts as broken while the database can write.
+    """
     pod = sample["pod"]
     state = shorten(describe_member(sample))
     report = partial(Finding, subject=status.name, severity=Severity.ACT)
@@ -313,7 +333,10 @@ def _diagnose_member(status: DatabaseStatus, sample: MemberSample) -> Finding | 
 
 
 def _is_full(sample: MemberSample) -> bool:
-    """Return whether a member does not work, and its volume has no room for the next file of its log."""
+    """Return whether a member does not work, and its volume has no room for the next file of its log.
+
+    That means less than 64 MiB. The result is False if the free space is unknown.
+    """
     return sample.get("free", _FULL) < _FULL and not sample["linearizable"]
 
 
@@ -334,10 +357,10 @@ def _advise_repair(status: DatabaseStatus, sample: MemberSample) -> Finding:
 
 
 def list_member_warnings(status: DatabaseStatus, replicas: int) -> list[Finding]:
-    """Return the warnings about the members of a database that add something to its actions.
+    """Return the engine's warnings about the members of a database, and the problems that no action reports.
 
-    A member that does not respond, or is being evicted, has an action of its own. ``replicas`` is the number of members
-    to expect if the Cluster is unknown.
+    The result is a list of Finding. A member that does not respond, or is being evicted, has an action of its own, and
+    is left out of the problems. ``replicas`` is the number of members to expect if the Cluster is unknown.
     """
     repeated = find_missing_members([each for each in status.counted if _diagnose_member(status, each)], 0)
     problems = [finding for finding in status.find_problems(replicas) if finding.message not in repeated]
@@ -350,7 +373,8 @@ def describe_quorum(
     """Return a sentence on which failures a database would survive, and whether it can lose any one cluster.
 
     The quorum of its coordinator counts too. ``domains`` maps contexts to failure domains, whose clusters are assumed
-    to fail together.
+    to fail together. The second value is False if it is unknown whether the database can write, or if the counted
+    members contradict ``can_write``.
     """
     if status.is_unknown:
         return "it is unknown how many members work", False
@@ -364,7 +388,10 @@ def describe_quorum(
 
 
 def find_filling_volumes(statuses: Sequence[DatabaseStatus]) -> list[Finding]:
-    """Return a warning for each unmarked member whose volume is at least 80 % full."""
+    """Return a warning for each unmarked member whose volume is at least 80 % full.
+
+    A member that has not reported its free space and its capacity is skipped.
+    """
     findings = []
     for status in statuses:
         for each in status.counted:

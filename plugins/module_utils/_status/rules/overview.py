@@ -56,9 +56,10 @@ def list_clusters(states: States, statuses: Sequence[DatabaseStatus]) -> list[En
 
 
 def _describe_operator(context: str, state: ContextState, control: ContextState) -> str:
-    """Return whether the operator is ready, for the control plane, or whether it uses or has marked a data plane.
+    """Return in one or two words the state of the operator, or how the operator treats a data plane.
 
-    The answer is ``unknown`` if the control plane does not respond.
+    The result is ``ready`` or ``not ready`` for the control plane, and ``marked``, ``in use`` or ``not in use`` for a
+    data plane. It is ``unknown`` for all contexts if the control plane does not respond.
     """
     if not control:
         return "unknown"
@@ -72,7 +73,9 @@ def _describe_operator(context: str, state: ContextState, control: ContextState)
 def _list_members(status: DatabaseStatus, context: str, state: ContextState) -> Iterator[Entry]:
     """Yield an entry of the overview for each member of a database in one context.
 
-    Members without a Pod are included, and so are members that cannot be asked.
+    The keys are ``database``, ``name``, ``state`` (in words), ``is_leader``, ``is_healthy``, ``size`` and ``free``. The
+    last two are bytes, and the last three are None if they are unknown. Members without a Pod are included, and so are
+    members that cannot be asked.
     """
     samples = {each["pod"]: each for each in status.samples if each["context"] == context}
     expected = status.database.members_in(context) if state["plane"] == "data" else []
@@ -124,9 +127,12 @@ def list_databases(
 ) -> list[Entry]:
     """Return an entry of the overview for each database.
 
-    Its keys are ``name``, ``engine``, ``phase``, ``summary``, ``can_write``, ``has_spare``, ``backups`` and
-    ``certificate_days``. ``domains`` maps contexts to their failure domains. ``backups`` has a line for each database
-    whose backups are known. ``now`` is in seconds since the epoch.
+    Its keys are ``name``, ``engine``, ``phase``, ``summary`` (which failures it would survive), ``can_write``,
+    ``has_spare``, ``backups`` and ``certificate_days`` (until the first certificate expires). What is unknown is None,
+    except that ``has_spare`` is False then.
+
+    ``domains`` maps contexts to their failure domains. ``backups`` has a line for each database whose backups are
+    known. ``now`` is in seconds since the epoch.
     """
     by_key = {each.database.key: each for each in statuses}
     entries = []
@@ -143,14 +149,19 @@ def list_databases(
 def summarize_databases(databases: Sequence[Entry]) -> list[str]:
     """Return a line for each database that says which failures it would survive.
 
-    The databases that are not known to be able to write come first.
+    ``databases`` is the result of ``list_databases``, and entries without a ``summary`` are left out. The databases
+    that are not known to be able to write come first.
     """
     ordered = sorted(databases, key=lambda each: bool(each["can_write"]))
     return [f"{each['name']}: {each['summary']}" for each in ordered if each["summary"]]
 
 
 def format_status(clusters: Sequence[Entry], databases: Sequence[Entry]) -> list[str]:
-    """Return the lines of the status table, with a row for each member and for each Cluster in the control plane."""
+    """Return the lines of the status table, with a row for each member and for each Cluster in the control plane.
+
+    The first line is the header. A cluster that does not respond, and a data plane without members, get one row each.
+    ``clusters`` and ``databases`` are the results of ``list_clusters`` and ``list_databases``.
+    """
     rows: list[Sequence[str]] = [_HEADER]
     for cluster in clusters:
         if not cluster["responds"]:
@@ -170,7 +181,10 @@ def _format_member(member: Entry) -> tuple[str, str, str, str]:
 
 
 def format_backups(backups: Mapping[str, str]) -> list[str]:
-    """Return the lines about backups for the status table. Databases of which the same is said share a line."""
+    """Return the lines about backups for the status table. Databases of which the same is said share a line.
+
+    ``backups`` maps each database to a text. A line has the form ``NAME, NAME: TEXT``.
+    """
     databases: dict[str, list[str]] = {}
     for name, text in backups.items():
         databases.setdefault(text, []).append(name)

@@ -47,10 +47,11 @@ def choose_owner(control: str, seen: Mapping[str, Seen], known: Mapping[str, str
 
 
 def find_wrong_clusters(owner: str, seen: Mapping[str, Seen], known: Mapping[str, str]) -> list[str]:
-    """Return a refusal for each cluster that is not the recorded one, or belongs to another control plane.
+    """Return a message for each cluster that is not the recorded one, or belongs to another control plane.
 
-    ``owner`` is the UID of the expected control plane, and there is a refusal too if it is "". ``known`` maps each host
-    to its recorded UID.
+    ``owner`` is the UID of the expected control plane, and there is a message too if it is "". ``known`` maps each host
+    to its recorded UID. Only the clusters in ``seen``, which have responded, are checked. Each message is a plain text
+    that says why ``uninstall`` refuses.
     """
     lines = [] if owner else ["neither the control plane nor two of its data planes respond. Run again when they do"]
     for name, each in seen.items():
@@ -87,11 +88,11 @@ def find_database_refusals(
     others: Collection[str],
     coordinators: Mapping[str, str],
 ) -> list[str]:
-    """Return the reasons why ``uninstall`` must not go on at this level with the databases that the user named.
+    """Return a message for each reason why ``uninstall`` must not go on at this level with the named databases.
 
     A named database must have a valid name, be created by ``site``, not be protected, and not be the coordinator of a
     database that stays. Above the level ``databases``, every database of ``site`` must be named, and at that level at
-    least one.
+    least one, if there is any. A valid name of a database that does not exist is accepted.
 
     ``own`` has the Clusters that ``site`` has created, and ``others`` names the remaining Clusters. ``coordinators``
     maps each database to its etcd. All names are ``namespace/name``.
@@ -114,10 +115,11 @@ def find_database_refusals(
 
 
 def find_foreign_users(named: Collection[str], coordinators: Mapping[str, str], accept: Collection[str]) -> list[str]:
-    """Return a refusal for each named etcd that a database outside of the configured namespaces claims to use.
+    """Return a message for each database outside of the configured namespaces that claims to use a named etcd.
 
-    ``coordinators`` maps such databases to their etcds. Any team can have made these databases up, so nobody is asked
-    to delete them, and the refusal is omitted if ``accept`` has the risk ``FOREIGN_DATABASE``.
+    Each message is a plain text that says why ``uninstall`` refuses. ``coordinators`` maps such databases to their
+    etcds. Any team can have made these databases up, so nobody is asked to delete them, and the list is empty if
+    ``accept`` has the risk ``FOREIGN_DATABASE``.
     """
     return [
         f"{etcd} is in use by {key}, says a copy outside of kubeblocks_database_namespaces. If that is made up, or may "

@@ -112,7 +112,11 @@ def is_promotion_safe(facts: EtcdFacts) -> bool:
 
 
 def is_unneeded(facts: EtcdFacts, member: MemberFacts) -> bool:
-    """Check whether a member's data is certainly no part of the etcd, because the member list lacks its ID."""
+    """Check whether a member's data is certainly no part of the etcd, because the member list lacks its ID.
+
+    The result is also True if the member has no data or its data is unknown, and for every member if the member list is
+    empty because there is no quorum.
+    """
     return member.data_id not in {entry["id"] for entry in facts.listed}
 
 
@@ -155,10 +159,11 @@ Hash = tuple[int, int]  # the hash of all keys, and the revision up to which the
 
 
 def find_damaged(hashes: Mapping[str, Hash], voters: int) -> tuple[set[str], bool]:
-    """Return the members whose data differs from that of a majority, and whether all others certainly agree.
+    """Return the set of Pods whose data differs from that of a majority, and whether all others certainly agree.
 
-    ``hashes`` has each member's answer to ``endpoint hashkv`` for the same revision. Without a majority of the
-    ``voters``, no member is named and nothing is certain. Hashes with different compacted revisions cannot be compared.
+    ``hashes`` has each member's answer to ``endpoint hashkv`` for the same revision. ``voters`` is the number of
+    voters. Unless a majority of them agrees, no member is named and nothing is certain. Hashes with different compacted
+    revisions cannot be compared.
 
     The alarm CORRUPT alone is not enough: it can name a member with the right data if the leader has the wrong data.
     """

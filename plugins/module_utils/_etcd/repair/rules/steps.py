@@ -112,7 +112,9 @@ def _is_dead_entry(facts: EtcdFacts, member: MemberFacts, entry: ListedMember) -
 def _join(facts: EtcdFacts, available: list[MemberFacts]) -> Iterator[Step]:
     """Yield the next step for the existing learner: empty its disk, start it, promote it, or remove it.
 
-    That learner is finished before another is added, because etcd allows only one.
+    That learner is finished before another is added, because etcd allows only one. Nothing is yielded for a learner
+    that is no member of the Cluster, or whose promotion is not safe yet. A learner that is not ``available`` is only
+    removed if another member waits to be added.
     """
     for entry in facts.learners:
         owner = facts.find_owner(entry)
@@ -152,7 +154,11 @@ def _disarm(facts: EtcdFacts) -> Iterator[Step]:
 
 
 def plan_steps(facts: EtcdFacts) -> tuple[list[Step], EtcdFacts]:
-    """Return all steps of a repair and the state after them, if each step succeeds and nothing else changes."""
+    """Return all steps of a repair and the state after them, if each step succeeds and nothing else changes.
+
+    Nothing is carried out. The list is empty if nothing has to be done or nothing can be done safely, as without a
+    quorum. Members that the plan adds have invented IDs.
+    """
     steps: list[Step] = []
     while len(steps) < _MAX_STEPS and (step := find_next_step(facts)):
         steps.append(step)

@@ -123,7 +123,7 @@ def _find_dangerous(members: Sequence[Voter], voters: int) -> list[Voter]:
 
 
 def _report_quorum(database: str, voters: Sequence[Voter]) -> Finding:
-    """Return the refusal to restore an etcd that still has a quorum."""
+    """Return the finding that refuses to restore an etcd that still has a quorum."""
     members = ", ".join(str(voter) for voter in voters if voter.state == MemberCondition.QUORUM)
     return Finding(
         "restore.quorum",
@@ -135,7 +135,7 @@ def _report_quorum(database: str, voters: Sequence[Voter]) -> Finding:
 
 
 def _report_unclear(voter: Voter) -> Finding:
-    """Return the refusal to restore an etcd while it is unclear whether this member has a quorum."""
+    """Return the finding that refuses to restore an etcd while it is unclear whether this member has a quorum."""
     return Finding(
         "restore.unclear",
         voter.context,
@@ -146,7 +146,7 @@ def _report_unclear(voter: Voter) -> Finding:
 
 
 def _report_majority(database: str, responding: Sequence[Voter], voters: Sequence[Voter]) -> Finding:
-    """Return the refusal to restore an etcd of which enough voters respond to elect a leader."""
+    """Return the finding that refuses to restore an etcd of which enough voters respond to elect a leader."""
     return Finding(
         "restore.majority",
         database,
@@ -157,7 +157,7 @@ def _report_majority(database: str, responding: Sequence[Voter], voters: Sequenc
 
 
 def _report_no_survivor(database: str, voters: Sequence[Voter]) -> Finding:
-    """Return the refusal to continue an etcd in which no member runs."""
+    """Return the finding that refuses to continue an etcd in which no member runs."""
     reasons = "; ".join(f"{voter}: {voter.reason or 'it does not respond'}" for voter in voters)
     return Finding(
         "restore.no_survivor",
@@ -170,7 +170,7 @@ def _report_no_survivor(database: str, voters: Sequence[Voter]) -> Finding:
 
 
 def _report_names(database: str, lost: Sequence[str], given_up: Collection[str]) -> Finding:
-    """Return the refusal to restore an etcd if the members named to be given up are not exactly the lost members."""
+    """Return the finding that refuses a restore because the members named in ``given_up`` are not the lost members."""
     named = f"you named {', '.join(sorted(given_up))}" if given_up else "you have not named them"
     return Finding(
         "restore.names",
@@ -182,7 +182,7 @@ def _report_names(database: str, lost: Sequence[str], given_up: Collection[str])
 
 
 def _report_connected(voter: Voter) -> Finding:
-    """Return the refusal to give up a member whose cluster neither responds nor is marked."""
+    """Return the finding that refuses to give up a member whose cluster neither responds nor is marked."""
     return Finding(
         "restore.not_marked",
         voter.context,
@@ -193,7 +193,7 @@ def _report_connected(voter: Voter) -> Finding:
 
 
 def _report_start(voter: Voter) -> Finding:
-    """Return the refusal to give up a member that cannot be stopped, and could start with old data at any time."""
+    """Return the finding that refuses to give up a member that cannot be stopped, and could start with old data."""
     return Finding(
         "restore.not_marked",
         voter.context,
