@@ -346,9 +346,7 @@ def find_helm_processes(client: Client, release: str) -> list[int]:
     that context is only ignored if its server and its CA are known to differ.
     """
     pids = []
-    for folder in Path("/proc").iterdir():
-        if not folder.name.isdigit():
-            continue
+    for folder in Path("/proc").glob("[0-9]*"):  # nothing on a system without /proc
         command = read_command_line(int(folder.name))
         if (
             command

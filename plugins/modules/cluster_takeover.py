@@ -85,13 +85,13 @@ def run(module: Module[TakeoverSpec]) -> dict[str, Any]:
     created, problems = create_clusters(module, control, clients, objects)
     for key, reason in problems.items():
         if key == spec.key:
-            raise ModuleError(f"{key}: cannot take over this database: {reason}.")
+            raise ModuleError(f"{key}: cannot take over this database: {reason}.", changed=bool(created))
         module.warn(f"{key}: the operator does not manage this database: {reason}.")
     taken_over = replace_owners(module, control, clients, objects)
-    delete_stand_ins(module, clients, objects)
+    had_stand_ins = delete_stand_ins(module, clients, objects)
     module.display(*(f"{key}: created from its copy" for key in created), *(f"{key}: taken over" for key in taken_over))
     return {
-        "changed": bool(created or taken_over),
+        "changed": bool(created or taken_over or had_stand_ins),
         "created": created,
         "taken_over": taken_over,
         "problems": problems,

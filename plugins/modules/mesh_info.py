@@ -219,7 +219,8 @@ def _describe_certificates(facts: Mapping[str, MeshState]) -> list[Finding]:
     for name, state in facts.items():
         for secret, days in (state.get("certificates") or {}).items():
             if days is not None and days < _MIN_DAYS:
-                message = f"the certificate in Secret {secret} expires in {days:.0f} days, and was not renewed"
+                end = f"expires in {days:.0f} days" if days >= 0 else "has expired"
+                message = f"the certificate in Secret {secret} {end}, and was not renewed"
                 findings.append(Finding("status.certificate", name, message, "", cure, Severity.WARN, commands.SITE))
     return findings
 

@@ -164,8 +164,8 @@ def run(module: Module[MeshPeersSpec]) -> dict[str, Any]:
     if is_connecting:
         # This comes before the clusters are connected again, or these members would respond to clients with old data.
         clients = Contexts(spec).clients()
-        stop_former_members(module, control_plane, clients, dismiss_member)
-        aside = prepare_return(module, control_plane, clients)
+        aside += stop_former_members(module, control_plane, clients, dismiss_member)
+        aside += prepare_return(module, control_plane, clients)
     disconnected, returned = find_disconnected(control_plane, spec.operator_namespace, contexts, names, assume_dead)
     record = read_record(control_plane, spec.operator_namespace) or {}
     reachable = dict.fromkeys([*(member.context for member in members), *returned])

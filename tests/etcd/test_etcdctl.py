@@ -37,13 +37,6 @@ def test_results(etcd: IsolatedEtcd) -> None:
     (status,) = pod.etcdctl("endpoint", "status")
     assert status["Status"]["leader"] == member["ID"]
     assert pod.etcdctl("defrag", timeout=60) is None
-    snapshot = str(etcd.folder / "snapshot")
-    pod.etcdctl("snapshot", "save", snapshot, timeout=60)
-    assert pod.etcdutl("snapshot", "status", snapshot)["totalSize"] > 0
-    with pytest.raises(ApiError, match="cannot run etcdutl snapshot status missing in Pod etcd/0 container etcd"):
-        pod.etcdutl("snapshot", "status", "missing")
-    with pytest.raises(ApiError, match="not finished within"):
-        pod.etcdutl("defrag", f"--data-dir={etcd.folder}/data-0", timeout=0.5)  # etcd has locked the file
 
 
 def test_user(etcd: IsolatedEtcd) -> None:

@@ -19,7 +19,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresq
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.logins import Login, make_record
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.failover import FailoverSpec
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.option import derive
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.shared import SharedSpec
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.shared import OneContextSpec
 from helpers.kubeblocks import make_client, make_cluster, make_namespace
 from helpers.objects import create_objects
 from helpers.playbooks import kubectl
@@ -48,7 +48,7 @@ def lab(api_lab: Lab) -> Iterator[Lab]:
 def make_secrets(lab: Lab) -> LoginSecrets:
     """Return a ``LoginSecrets`` that writes to the data plane with the namespaces of the teams."""
     params = {"context": "control", "kubeconfig": str(lab.kubeconfig), "request_timeout": 60, "members_timeout": 60}
-    return LoginSecrets(Module(to_spec(SharedSpec, params)), {PLANE: make_client(lab, PLANE)}, DATABASE, bool)
+    return LoginSecrets(Module(to_spec(OneContextSpec, params)), {PLANE: make_client(lab, PLANE)}, DATABASE, bool)
 
 
 def get_secret(lab: Lab, namespace: str, name: str = NAME) -> Any:

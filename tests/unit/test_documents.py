@@ -41,7 +41,7 @@ def find_ids_in_code() -> set[str]:
         f'"{name}"' for name in re.findall(r"\bid: (\S+)", (ROOT / "roles/report/tasks/main.yml").read_text())
     )
     return {
-        name for name in re.findall(r'"([a-z_]+\.[a-z_]+)(?:"|={)', text) if not _NO_ID.fullmatch(name)
+        name for name in re.findall(r'"([a-z_]+\.[a-z0-9_]+)(?:"|={)', text) if not _NO_ID.fullmatch(name)
     } | FAILURE_DOMAINS
 
 

@@ -1,5 +1,5 @@
 # Private to this collection.
-"""Run etcdctl, etcdutl and scripts in the Pod of a member, through the API server of its cluster."""
+"""Run etcdctl and scripts in the Pod of a member, through the API server of its cluster."""
 
 from __future__ import annotations
 
@@ -11,7 +11,6 @@ from typing import Any
 from .._kube.client import Client
 from .._kube.errors import ApiError
 from .._kube.exec_stream import ExecStream
-from .._kube.probe_pod import TIMEOUT_FUNCTION
 from .._kubeblocks.credentials import Credentials
 from .rules.configuration import LOCAL_CLIENT_PORT, LOCAL_PEER_PORT, TLS_FOLDER
 from .rules.etcdctl import explain_exit, parse_output, suggest_cure
@@ -61,14 +60,6 @@ for command; do
 done
 """
 )
-_ETCDUTL_SCRIPT = (
-    TIMEOUT_FUNCTION
-    + r"""
-exec 8>&2
-run() { exec etcdutl "$@" 2>&8; }
-limited "$LIMIT" run "$@"
-"""
-)
 
 
 # Inside a container, process 1 can't be ended by SIGKILL. Programs in Go also end after SIGQUIT.
@@ -97,15 +88,6 @@ class MemberPod:
         limits = [f"--dial-timeout={timeout:g}s", f"--command-timeout={timeout:g}s"]
         command = _make_command(_ETCDCTL_SCRIPT, self._environment, *limits, "--write-out=json", *words)
         return parse_output(self._run(f"etcdctl {_describe(words)}", command, timeout, self._user))
-
-    def etcdutl(self, *words: str, timeout: float = 60.0) -> Any:
-        """Run etcdutl, which works on the data files in this Pod, with these arguments.
-
-        Returns the JSON value that etcdutl prints, or None if it prints none. Raises ApiError if the command fails, or
-        takes more than ``timeout`` seconds.
-        """
-        command = _make_command(_ETCDUTL_SCRIPT, {"LIMIT": f"{timeout:g}"}, "--write-out=json", *words)
-        return parse_output(self._run(f"etcdutl {_describe(words)}", command, timeout))
 
     def run_commands(self, purpose: str, *commands: str, timeout: float, stdin: str = "") -> list[tuple[int, str]]:
         """Run several Bash commands in this Pod, and return the exit code and the output of each.

@@ -233,17 +233,16 @@ class _ImageRoll(Roll):
     def _describe(self, pod: str, body: Mapping[str, Any] | None, sample: MemberSample | None) -> RollMember:
         """Describe one member for the roll: whether it has old images, is healthy, is down, and leads.
 
-        A member counts as down whenever its sample has an ``error``. Without a Pod or a sample, or while the Pod is
-        being deleted, the result has only the name of the Pod.
+        A member only counts as down if its container does not run, because one that does not answer may be the leader.
+        Without a Pod or a sample, or while the Pod is being deleted, the result has only the name of the Pod.
         """
         if body is None or sample is None or is_being_deleted(body):
             return RollMember(pod)
         # A service mesh may have added a container.
         reason = "" if _get_images(body["spec"]).items() >= self._images.items() else "another version"
         is_leader = sample["member_id"] == sample["leader_id"]
-        return RollMember(
-            pod, body["metadata"]["uid"], reason, sample["linearizable"], bool(sample["error"]), is_leader
-        )
+        is_down = bool(sample["error"]) and not sample.get("is_unknown")
+        return RollMember(pod, body["metadata"]["uid"], reason, sample["linearizable"], is_down, is_leader)
 
     def move_leader(self, member: RollMember) -> None:
         """Try to move the leadership away from a member at the first call for it, and delete its Pod at the next call.

@@ -30,7 +30,7 @@ def make_marks(
     for context in plan.marked_after:
         recorded = marks.get(context, {})
         current = _make_entry(plan, context)
-        members = _list_members(plan, context)
+        services = _list_services(plan, context)
         marks[context] = {
             **current,
             **({} if context in plan.to_mark else recorded),
@@ -41,15 +41,15 @@ def make_marks(
             "engine": method.name,
             "behind": method.reason if method.name == PATCH else "",
             "accepted": accepted or recorded.get("accepted", []),
-            "stand_ins": [stand_in for stand_in in stand_ins if stand_in["service"] in members],
+            "stand_ins": [stand_in for stand_in in stand_ins if stand_in["service"] in services],
         }
     return marks
 
 
-def _list_members(plan: FailoverPlan, context: str) -> set[str]:
-    """Return the ``namespace/name`` of the Pod of each member in a context."""
+def _list_services(plan: FailoverPlan, context: str) -> set[str]:
+    """Return the ``namespace/name`` of the Service of each member in a context."""
     databases = plan.health.databases.with_members_in(context)
-    return {f"{database.namespace}/{pod}" for database in databases for pod in database.members_in(context)}
+    return {f"{each.namespace}/{each.get_service(pod)}" for each in databases for pod in each.members_in(context)}
 
 
 def _make_entry(plan: FailoverPlan, context: str) -> dict[str, Any]:

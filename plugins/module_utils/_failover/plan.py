@@ -210,7 +210,7 @@ def list_unverified(health: HealthReport, marked: Sequence[str]) -> list[str]:
     """
     lines = [f"no Pod of the control plane was queried: {health.no_pod_reason}"] if health.no_pod_reason else []
     lines += [
-        f"{database.key}: it is not an etcd, so its quorum was not checked"
+        f"{database.key}: it is neither etcd nor PostgreSQL, so its quorum was not checked"
         for context in marked
         for database in health.databases.others
         if database.members_in(context)

@@ -208,12 +208,18 @@ def _await_owners(
     return owners
 
 
-def delete_stand_ins(module: Module, clients: Mapping[str, Client], objects: rules.Objects) -> None:
+def delete_stand_ins(module: Module, clients: Mapping[str, Client], objects: rules.Objects) -> bool:
     """Delete the stand-in Services among the objects, which remain from the marks of the lost control plane.
 
-    Check mode deletes nothing.
+    Returns whether there were any. Check mode deletes nothing.
     """
-    for context, bodies in objects.items():
-        for body in bodies:
-            if STAND_IN_LABEL in (body["metadata"].get("labels") or {}) and not module.check_mode:
-                clients[context].delete(object_path(dict(body)), uid=body["metadata"]["uid"])
+    stand_ins = [
+        (clients[context], body)
+        for context, bodies in objects.items()
+        for body in bodies
+        if STAND_IN_LABEL in (body["metadata"].get("labels") or {})
+    ]
+    if not module.check_mode:
+        for client, body in stand_ins:
+            client.delete(object_path(dict(body)), uid=body["metadata"]["uid"])
+    return bool(stand_ins)

@@ -51,7 +51,7 @@ from .pod_order import plan_pod_order, update_pod_order
 from .returning import describe_returning, reconnect
 from .rollback import roll_back_on_error, undo_failed_rollout
 from .rules.orphans import Orphan, find_orphans
-from .rules.unmark import ADOPT, DELETE, check_unmark
+from .rules.unmark import ADOPT, DELETE, check_unmark, remove_kind
 from .stand_in_services import StandInPlan, apply_stand_ins, plan_stand_ins
 from .tokens import create_new_tokens, store_new_tokens
 
@@ -227,7 +227,7 @@ def _handle_orphans(plan: FailoverPlan, orphans: OrphansByContext) -> None:
             if cluster is None or context not in cluster.placement:
                 delete_keeper(plan.clients[context], kept)
         if context_orphans and spec.orphans == DELETE:
-            delete_orphans(plan.clients[context], context_orphans, spec.delete_claims)
+            delete_orphans(plan.clients[context], context_orphans, [*map(remove_kind, spec.delete_claims)])
         elif context_orphans and spec.orphans == ADOPT:
             adopt_orphans(plan.clients[context], context_orphans)
 

@@ -356,12 +356,18 @@ PREFLIGHT = (
     ),
     Kind("values.multi_cluster_set", NEVER, "`control_plane_values.multiCluster` has settings that the role sets"),
     Kind("values.shape", LASTING, "a value in `control_plane_values` has the wrong type"),
-    Kind("nodes.none", NEEDLESS, "a data plane has no nodes"),
+    Kind("nodes.none", NEEDLESS, "a cluster has no nodes"),
     Kind("server.loopback", LASTING, "the operator would get a loopback address"),
     Kind(
         "address.pod_overlap",
         LASTING,
         "a Pod network overlaps with another one in a mesh, with the Service network or with nodes",
+    ),
+    Kind(
+        "address.ipv6",
+        LASTING,
+        "a data plane uses IPv6 for Pods and Services, or only for load balancers. Members need IPv4, or dual-stack "
+        "with IPv4 first. API servers, nodes and clients may use IPv6",
     ),
     Kind("address.node_shared", LASTING, "two nodes have the same address"),
     Kind("load_balancer.range_syntax", LASTING, "an entry of `load_balancer_addresses` is invalid"),

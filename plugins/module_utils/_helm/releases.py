@@ -14,6 +14,7 @@ import json
 import re
 import shutil
 import subprocess
+import zlib
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
@@ -250,7 +251,7 @@ def list_outdated(client: Client, namespace: str, charts: Sequence[Mapping[str, 
             release = read_release(client, namespace, deployed[chart["release"]])
             has_values = (release.get("config") or {}) == chart["values"]
             return bool(has_values) and _is_same_chart(release["chart"], chart["ref"], chart["version"])
-        except (LookupError, OSError, TypeError, ValueError):
+        except (EOFError, LookupError, OSError, TypeError, ValueError, zlib.error):
             return False
 
     return [chart["release"] for chart in charts if not is_current(chart)]

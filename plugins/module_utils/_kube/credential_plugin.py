@@ -145,7 +145,7 @@ class CredentialPlugin:
 
     def _parse(self, output: str) -> dict[str, Any]:
         """Return the ``status`` of the ExecCredential that the plugin has printed, or raise _PluginError."""
-        with suppress(ValueError, KeyError, TypeError):
+        with suppress(ValueError, KeyError, TypeError, AttributeError):
             answer = json.loads(output)
             status: dict[str, Any] = answer["status"]
             has_certificate = status.get("clientCertificateData") and status.get("clientKeyData")

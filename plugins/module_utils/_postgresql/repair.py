@@ -121,7 +121,9 @@ class Repair(MemberRoll):
         """
         for pod, report in self.members.reports.items():
             step = f"drop the slots in {pod} whose WAL is gone"
-            if report.has_lost_slot and (step in self.steps or self.announce(step)):
+            if report.has_lost_slot and step not in self.steps:
+                self.announce(step)
+            if report.has_lost_slot and not self.module.check_mode:
                 run_sql(self.get_client(pod), self.database.namespace, pod, [DROP_LOST_SLOTS])
 
     def _find_missing_writes(self) -> list[str]:

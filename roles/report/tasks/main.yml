@@ -61,9 +61,11 @@
   changed_when: false
   failed_when: false
   when:
-    - __report_is_of_site | default(false)
-    - report_page | length > 0
-    - not ansible_check_mode
+    - __report_has_page
+    # The module would need half a second to find that nothing has changed.
+    - >-
+      lookup('ansible.builtin.template', 'on-call.md.j2') | trim
+      != lookup('ansible.builtin.file', report_page | expanduser | realpath, errors='ignore')
   tags: [report]
 
 - name: Say where it is
@@ -71,7 +73,7 @@
     msg: >-
       {{ (__report_page.msg ~ '. Set report_page.') if __report_page.msg | default('') else 'Print ' ~ report_page }}
   run_once: true
-  when: __report_page is not skipped
+  when: __report_has_page
   tags: [report]
 
 # site has checked its databases itself, unless --check or --tags left them out.

@@ -22,8 +22,13 @@ from publish.release import write_inventory
 ETCD = "etcd/etcd"
 POSTGRESQL = "postgresql/db"
 MEMBERS = {ETCD: "etcd-etcd-2", POSTGRESQL: "db-postgresql-2"}
-# The start of a command, and why it is refused while everything works.
-REFUSALS: dict[str, str] = {}
+# The commands that status would not offer for this installation, each with the reason for which it is refused here.
+REFUSALS = {
+    str(commands.REPLACE_CONTROL_PLANE): "the data planes do not belong to another control plane",
+    str(commands.back_up(POSTGRESQL)): "it has no store",
+    str(commands.compact(POSTGRESQL)): "repair_compact is only for etcd",
+    str(commands.delete_database(ETCD)): "etcd/etcd is in use by postgresql/db",
+}
 
 
 def list_commands() -> Iterator[Command]:

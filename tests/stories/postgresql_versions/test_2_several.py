@@ -91,6 +91,20 @@ def test_corrected_inventory_finishes_the_creation(lab: Lab, site: str) -> None:
 
 
 @pytest.mark.usefixtures("site")
+def test_only_the_database_that_differs_is_changed(lab: Lab) -> None:
+    """Check a change that needs no write to an API server, so that reading side by side cannot overlook it."""
+    write_inventory(lab, ORDERS, BILLING | {"databases": [{"name": "invoices"}]})
+    output = succeed(lab, "site")
+    assert dict(re.findall(r"^(\S+): (changed|nothing to change)$", output, re.MULTILINE)) == {
+        "etcd/first": "nothing to change",
+        "other/second": "nothing to change",
+        "postgresql/orders": "nothing to change",
+        "money/billing": "changed",
+    }
+    assert output.count("create database invoices") == 1
+
+
+@pytest.mark.usefixtures("site")
 def test_one_is_chosen(lab: Lab, tmp_path: Path) -> None:
     asked = run(lab, "playbooks/switchover.yml", switchover_avoid=["k8s-1"])
     assert asked.code != 0 and "or -e kubeblocks_database=money/billing" in asked.joined_output, asked.output

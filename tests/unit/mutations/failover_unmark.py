@@ -39,11 +39,11 @@ MUTATIONS: Mutations = {
         (" if claim not in names]", "]", "delete orphans"),
         (
             "    if unnamed:",
-            "    if unnamed == list(map(_remove_kind, returning.claims)):",
+            "    if unnamed == list(map(remove_kind, returning.claims)):",
             "delete orphans, one of two claims listed",
         ),
-        ("{_remove_kind(claim) for claim in allowed}", "{*allowed}", "delete orphans, claim listed with its kind"),
-        ("in map(_remove_kind, returning.claims)", "in returning.claims", "delete orphans"),
+        ("{remove_kind(claim) for claim in allowed}", "{*allowed}", "delete orphans, claim listed with its kind"),
+        ("in map(remove_kind, returning.claims)", "in returning.claims", "delete orphans"),
     ],
     ("_failover/rules/unmark.py", "_failover/rules/test_unmark.py", "test_empty_disks_of_a_database"): [
         ("empty >= min(2, quorum(voters))", "empty >= 2", "one of one"),

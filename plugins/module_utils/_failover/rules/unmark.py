@@ -335,8 +335,8 @@ def _check_deletion(context: str, returning: ReturningContext, allowed: Collecti
                 f"Wait until all contexts respond, or set failover_orphans to {ADOPT}",
             )
         )
-    names = {_remove_kind(claim) for claim in allowed}
-    unnamed = [claim for claim in map(_remove_kind, returning.claims) if claim not in names]
+    names = {remove_kind(claim) for claim in allowed}
+    unnamed = [claim for claim in map(remove_kind, returning.claims) if claim not in names]
     if unnamed:
         findings.append(
             Finding(
@@ -353,7 +353,7 @@ def _check_deletion(context: str, returning: ReturningContext, allowed: Collecti
     return findings
 
 
-def _remove_kind(claim: str) -> str:
+def remove_kind(claim: str) -> str:
     """Return the ``namespace/name`` of a claim that may be written as ``PersistentVolumeClaim namespace/name``."""
     return claim.rpartition(" ")[2]
 

@@ -57,7 +57,7 @@ def check_taken_names(
             names.get(context, context),
             f"Cluster {name} was deleted while this context was marked, and its members still exist there",
             "when the context returns, they answer under the names of the new Cluster's members, with old data",
-            "Set etcd_name to another name, or run failback first",
+            "Give the new database another name, or run failback first",
         )
         for name in new_clusters
         for context in taken.get(name, [])

@@ -22,14 +22,16 @@ def check_operator_values(values: Mapping[str, Any], data_planes: Sequence[str])
     ``values`` are the user's, and ``data_planes`` are the contexts of the data planes. Keys that the Ansible role sets
     are refused even if they are empty, because they would override the role's values and could remove a mark.
     """
-    multi_cluster = values.get("multiCluster") or {}
+    multi_cluster = values.get("multiCluster")
+    if not isinstance(multi_cluster, Mapping):  # another type is reported as values.shape
+        multi_cluster = {}
     findings = [
         Finding(
             "values.shape", _WHERE, f"control_plane_values.{message}", impact, "Use the format of the chart's values"
         )
         for message, impact in _check_value_types(values)
     ]
-    context_problems = _check_contexts(multi_cluster, data_planes) if isinstance(multi_cluster, Mapping) else []
+    context_problems = _check_contexts(multi_cluster, data_planes)
     remediation = "Remove multiCluster from control_plane_values; the role sets it from the inventory"
     findings += [
         Finding("values.multi_cluster", _WHERE, f"control_plane_values.multiCluster: {message}", impact, remediation)

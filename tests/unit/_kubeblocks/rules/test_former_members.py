@@ -61,8 +61,8 @@ def test_taken_names() -> None:
     ]
     assert str(findings[0]) == (
         "berlin: Cluster db/one was deleted while this context was marked, and its members still exist there. When the "
-        "context returns, they answer under the names of the new Cluster's members, with old data. Set etcd_name to "
-        "another name, or run failback first. [mark.name_taken]"
+        "context returns, they answer under the names of the new Cluster's members, with old data. Give the new "
+        "database another name, or run failback first. [mark.name_taken]"
     )
 
 
