@@ -110,9 +110,9 @@ def read_side_by_side(run: RunFunction, modules: Mapping[str, Module[Any]]) -> d
 
     def read(module: Module[Any]) -> dict[str, Any] | None:
         # A change by a command in a Pod is always displayed first, or needs the Lease.
-        silent = replace(module, output=lambda _line: end_reading(), is_patient=False)
+        reader = replace(module, output=lambda _line: end_reading(), is_patient=False)
         with start_reading() as reading:
-            result = _run_for_result(run, silent)
+            result = _run_for_result(run, reader)
         return None if reading.has_ended or result.get("failed") else result
 
     with temporary_key_files(), limited_plugins(), ThreadPoolExecutor(_AT_ONCE) as pool:

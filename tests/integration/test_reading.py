@@ -15,7 +15,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.wait
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._run_lock import hold_lock
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.shared import OneContextSpec
-from helpers.playbooks import AuditLog
+from helpers.playbooks import AuditLog, make_contexts
 from helpers.specs import to_spec
 from lab.settings import Lab
 
@@ -59,7 +59,8 @@ ENDINGS: dict[str, Callable[[Call], object]] = {
 @pytest.mark.parametrize("name", ENDINGS)
 def test_only_the_call_with_nothing_to_do_has_a_result(api_lab: Lab, name: str) -> None:
     shown = list[str]()
-    spec = to_spec(OneContextSpec, {"context": "control", "kubeconfig": str(api_lab.kubeconfig), "request_timeout": 60})
+    access = {"context": "control", "kubeconfig": str(api_lab.kubeconfig), "contexts": make_contexts(api_lab)}
+    spec = to_spec(OneContextSpec, {**access, "request_timeout": 60})
     modules = {"busy": Module(spec, diff=True, output=shown.append), "quiet": Module(spec, output=shown.append)}
     both_run = threading.Barrier(2, timeout=60)
 

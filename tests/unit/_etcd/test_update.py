@@ -1,4 +1,4 @@
-"""Test how the update of an etcd judges a member that does not answer."""
+"""Test how the update of an etcd describes a member that does not answer."""
 
 from __future__ import annotations
 

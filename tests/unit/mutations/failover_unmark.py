@@ -51,8 +51,8 @@ MUTATIONS: Mutations = {
         ("empty >= min(2, quorum(voters))", "empty > min(2, quorum(voters))", "two of three"),
         ("empty >= min(2, quorum(voters))", "empty >= min(1, quorum(voters))", "one of three"),
         (".get(member.database, 0)", ".get(member.database, 3)", "one of an unknown number"),
-        ("empty_by_database[member.database], state", "len(empty_by_database), state", "one of each of two databases"),
-        (" if member.state == ReturnState.EMPTY)", ")", "one of three"),
+        ("= empty_by_database[member.database]", "= len(empty_by_database)", "one of each of two databases"),
+        ("in states if member.state == ReturnState.EMPTY", "in states", "one of three"),
     ],
     (
         "_failover/rules/unmark.py",

@@ -29,8 +29,8 @@ MUTATIONS: Mutations = {
         ("if sorted(given_up) != lost:", "if given_up and sorted(given_up) != lost:", "not named"),
     ],
     (*_LOSS, "test_lost_clusters_must_be_marked"): [
-        ("if member.state == MemberCondition.LOST and not member.is_cut_off]", "if False]", None),
-        ("if member.state == MemberCondition.LOST and not member.is_cut_off]", "if not member.is_cut_off]", None),
+        ("if member.state == MemberCondition.LOST and not member.is_cut_off", "if False", None),
+        ("if member.state == MemberCondition.LOST and not member.is_cut_off", "if not member.is_cut_off", None),
     ],
     (*_LOSS, "test_survivor"): [
         ("if voter.state == MemberCondition.ALONE]", "]", "the best is lost"),

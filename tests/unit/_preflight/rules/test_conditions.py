@@ -212,7 +212,7 @@ CASES: dict[str, tuple[Callable[[], list[Finding]], Summary]] = {
     "values: unknown context": (check_values(contexts="k8s-9", kubeConfig="x"), VALUES),
     "values: disabled context is not in contexts": (check_values(contexts="k8s-1", contextsDisabled="k8s-2"), VALUES),
     "values: only disabled": (check_values(contextsDisabled="k8s-2"), VALUES_SET),
-    "values: true for a section": (lambda: check_operator_values({"multiCluster": True}, []), ["values.shape"]),
+    "values: true for a section": (lambda: check_operator_values({"multiCluster": True}, []), VALUES_SHAPE),
     "values: no kubeconfig": (check_values(contexts="k8s-1", kubeConfig=""), VALUES),
     "nodes: not read": (lambda: check_nodes(A, None), []),
     "nodes: one": (lambda: check_nodes(A, ["x"]), []),
