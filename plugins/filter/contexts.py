@@ -22,10 +22,11 @@ _OF_CLIENTS = {
 
 
 def contexts(hostvars: Mapping[str, Any], groups: Mapping[str, list[str]]) -> list[dict[str, Any]]:
-    """Return an entry of the option ``contexts`` for each host in ``control_plane`` and then in ``data_plane``.
+    """Return the list for the modules' option ``contexts``, with a dictionary for each host of the inventory.
 
-    The hosts keep the order of the inventory. Each entry has ``name``, ``context`` and ``plane``, and the options for
-    which the host has variables. After preflight, it also has the identity that preflight saw as ``expected_uid``.
+    The hosts of the group ``control_plane`` come first, and then those of ``data_plane``. Each entry has the host as
+    ``name``, its ``context`` in the kubeconfig, ``plane`` (``control`` or ``data``), and the options for which the host
+    has variables. After preflight, it also has the identity that preflight saw as ``expected_uid``.
     """
     planes = [(name, "control") for name in groups.get("control_plane", [])]
     planes += [(name, "data") for name in groups.get("data_plane", [])]
@@ -38,11 +39,12 @@ def contexts(hostvars: Mapping[str, Any], groups: Mapping[str, list[str]]) -> li
 
 
 def _make_context(name: str, plane: str, variables: Mapping[str, Any]) -> dict[str, Any]:
-    """Return the entry of the option ``contexts`` for one inventory host, from the variables that it sets.
+    """Return the entry of the option ``contexts`` for the inventory host ``name``, from the host's ``variables``.
 
-    The entry always has ``name``, ``context`` and ``plane``. Other keys are left out if their variables are not set.
-    ``mesh`` needs ``cluster_mesh_id``, and only a data plane gets the keys for load balancers, clients and
-    StorageClasses, and ``may_be_control_plane``.
+    The entry always has ``name``, ``plane`` (``control`` or ``data``), and as ``context`` the variable
+    ``kubeblocks_context`` or else ``name``. Keys such as ``kubeconfig``, ``server`` and ``failure_domain`` are left out
+    if their variables are not set, and ``mesh`` without ``cluster_mesh_id``. Only a data plane gets ``pools``,
+    ``clients``, ``storage_classes`` and ``may_be_control_plane``.
     """
     context: dict[str, Any] = {"name": name, "context": variables.get("kubeblocks_context") or name, "plane": plane}
     for option, variable in (("operator_name", "name"), ("kubeconfig", "kubeconfig"), ("server", "server")):

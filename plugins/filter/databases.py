@@ -16,7 +16,11 @@ Entry = dict[str, Any]
 
 
 def _list_keys(spec: type[Spec]) -> set[str]:
-    """Return the keys with which an entry can override the variables of a spec class and of its nested records."""
+    """Return the keys that an entry of ``etcd_clusters`` or ``postgresql_clusters`` can set for this spec class.
+
+    There is one for each option that can be set per database, also in nested records. It is the name of the option's
+    variable without the first word, such as ``storage`` for ``etcd_storage``.
+    """
     keys = set()
     for declared in list_options(spec).values():
         if declared.is_per_database:
@@ -60,7 +64,11 @@ def databases(declared: Mapping[str, Mapping[str, Any]]) -> list[Entry]:
 
 
 def with_users(entries: Sequence[Entry], declared: Mapping[str, Mapping[str, Any]]) -> list[Entry]:
-    """Return entries of the filter ``databases`` with the ``users`` that the inventory declares for their keys."""
+    """Return ``entries`` with the ``users`` put back that the filter ``databases`` has left out.
+
+    ``declared`` is what that filter got. Each PostgreSQL that has ``users`` there gets them in a copy of its entry,
+    which is found by its ``key``. All other entries stay as they are.
+    """
     users = {
         each["key"]: each["users"] for each in _list_entries("postgresql", declared["postgresql"]) if "users" in each
     }
@@ -68,7 +76,11 @@ def with_users(entries: Sequence[Entry], declared: Mapping[str, Mapping[str, Any
 
 
 def _check_entries(engine: str, entries: object) -> list[str]:
-    """Return a message for each mistake in the variable ``ENGINE_clusters``: a wrong shape or unknown keys."""
+    """Return a message for each mistake in ``entries``, the value of the variable ``ENGINE_clusters``.
+
+    There is a single message unless it is a list of dictionaries that all have a ``name``. Otherwise there is one for
+    each entry with keys that this engine does not know.
+    """
     variable = f"{engine}_clusters"
     known = ", ".join(sorted(KEYS[engine]))
     if not isinstance(entries, list) or not all(isinstance(each, Mapping) and each.get("name") for each in entries):
@@ -81,9 +93,10 @@ def _check_entries(engine: str, entries: object) -> list[str]:
 
 
 def _list_entries(engine: str, declared: Mapping[str, Any]) -> list[Entry]:
-    """Return the declared databases of one engine, each with its ``namespace``, ``engine`` and ``key``.
+    """Return a dictionary for each declared database of one engine, with ``namespace``, ``engine`` and ``key`` added.
 
-    The database of the short form, the variable ``ENGINE_name``, comes first, unless the list has the same database.
+    ``declared`` has the list ``clusters``, the default ``namespace``, and ``name``. A ``name`` that is not empty
+    declares one more database, which comes first, unless the list has it already. ``key`` is ``namespace/name``.
     """
     entries = [{"namespace": declared["namespace"], **each} for each in declared["clusters"]]
     short = {"namespace": declared["namespace"], "name": declared["name"]}

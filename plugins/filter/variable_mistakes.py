@@ -42,9 +42,9 @@ def read_options() -> dict[str, Any]:
 
 
 def _evaluate(variables: Mapping[str, Any], name: str) -> Any:
-    """Return the value of a variable as plain data, or None if it cannot be evaluated yet.
+    """Return the variable ``name`` of a host as plain data, or None if it is missing or its template fails.
 
-    Its template may need the defaults of a role, which Ansible only loads for that role. The role then checks the
+    The template may need the defaults of a role, which Ansible only loads for that role. The role then checks the
     value.
     """
     with suppress(Exception):  # Ansible has no public class for what an undefined part of a value raises
@@ -53,13 +53,12 @@ def _evaluate(variables: Mapping[str, Any], name: str) -> Any:
 
 
 def variable_mistakes(hostvars: Mapping[str, Any], hosts: Sequence[str], *, strict: bool = False) -> list[str]:
-    """Return a message for each misspelled variable and each unreadable value of these hosts.
+    """Return a message for each misspelled variable, unreadable value and wrongly accepted id of these hosts.
 
-    The names are compared with the variables of this collection's roles. A suspicious name from the command line is a
-    mistake, and one in the inventory only causes a warning, which is displayed and not returned. With ``strict``, a
-    name in the inventory that is near a known one is a mistake too, and the values in the inventory are checked as well
-    as those of the command line. A name is left alone if ``kubeblocks_accept`` has ``inventory.variable=NAME``.
-    Accepted ids are checked too.
+    A name seems misspelled if no role of this collection has it, but it has one of our prefixes or is very similar to a
+    known name. Only variables from the command line give messages. Such a name in the inventory causes a warning, which
+    is displayed and not returned. With ``strict``, the inventory gives messages too: for its values, and for names that
+    have our prefix and are near a known one. Accepting ``inventory.variable=NAME`` allows a name.
     """
     known = read_options()
     given = load_extra_vars(DataLoader())

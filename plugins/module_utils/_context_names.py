@@ -39,9 +39,9 @@ def make_valid_name(name: str) -> str:
 def is_record_needed(contexts: Sequence[ContextSpec]) -> bool:
     """Return whether the record of contexts must be read to choose the names of these contexts in KubeBlocks.
 
-    That is so if any context would, as a new one, get another name than it has in its kubeconfig. Otherwise the names
-    in the kubeconfigs are used, and a request is saved. If a name that the user had requested was removed from the
-    inventory, the identity of the cluster reveals that.
+    That is so if the requested name of any context, or else the name of its host, differs in its valid form from its
+    name in the kubeconfig. Otherwise the names in the kubeconfigs are used, and a request is saved. If a name that the
+    user had requested was removed from the inventory, the identity of the cluster reveals that.
     """
     return any(_get_new_name(context) != context.context for context in contexts)
 

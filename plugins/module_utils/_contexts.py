@@ -63,10 +63,10 @@ def _replace_aliases(spec: SpecT, aliases: Mapping[str, str]) -> SpecT:
 
 
 def _find_own_entry(spec: OneContextSpec, contexts: Sequence[ContextSpec]) -> ContextSpec | None:
-    """Return the entry of the context that the module works on, or None if there is none.
+    """Return the entry of ``contexts`` whose name in the kubeconfig is ``spec.context``, or None if there is none.
 
-    If several kubeconfigs have a context of that name, the path of the kubeconfig decides. If the module has got a copy
-    of a kubeconfig, the address of the API server decides. Raises ModuleError if neither fits.
+    Among several such entries, the one with the module's path of the kubeconfig wins, or else the one with the same
+    address of the API server, because the module may have got a copy. Raises ModuleError if neither fits.
     """
     context = spec.context
     kubeconfig = spec.kubeconfig or get_default_kubeconfig()

@@ -23,10 +23,9 @@ from ._spec.shared import DatabaseName
 
 
 def open_coordinator(module: Module, control: Client, key: str) -> Coordinator | None:
-    """Return an object that manages the users of the coordinator ``key``, or None if it has no Cluster.
+    """Read the Cluster of the etcd ``key``, and return an object that manages its users, or None if it does not exist.
 
-    ``key`` is ``namespace/name``. Raises ModuleError if the engine of that Cluster cannot be a coordinator, and
-    ApiError.
+    ``key`` is ``namespace/name``. Raises ModuleError if that Cluster is no etcd, and ApiError.
     """
     name = DatabaseName.parse(key)
     cluster = control.get(cluster_path(name.namespace, name.name))

@@ -28,12 +28,12 @@ ENGINES: tuple[Engine, ...] = (ETCD, POSTGRESQL)
 
 
 def find_engine(definition: str) -> Engine | None:
-    """Return the engine for the ComponentDefinition with this name, or None if it is not supported."""
+    """Return the engine whose ``definition`` is a prefix of this name of a ComponentDefinition, or None if none is."""
     return next((engine for engine in ENGINES if definition.startswith(engine.definition)), None)
 
 
 def get_engine(definition: str) -> Engine:
-    """Return the engine for the ComponentDefinition with this name, or raise ModuleError if there is none."""
+    """Return the engine whose ``definition`` is a prefix of this ComponentDefinition's name, or raise ModuleError."""
     engine = find_engine(definition)
     if engine is None:
         known = " or ".join(each.definition for each in ENGINES)
@@ -45,7 +45,10 @@ def get_engine(definition: str) -> Engine:
 
 
 def list_databases(client: Client) -> Databases:
-    """Read all Clusters of the control plane, and return their components, split into supported ones and others."""
+    """Read all Clusters of the control plane, and return each of their components as a database.
+
+    The result has each etcd and PostgreSQL in ``supported``, and all other components in ``others``.
+    """
     return split_databases(list_clusters(client), tuple(engine.definition for engine in ENGINES))
 
 
@@ -69,21 +72,21 @@ def list_tls_copies(control: Client, operator_namespace: str) -> list[Copy]:
 
 
 def guess_databases(name: DatabaseName) -> dict[Engine, Database]:
-    """Map each engine to the database that this name would mean.
+    """Map each of the two engines to the Database that ``name`` would be if it had that engine.
 
-    No cluster is asked, so the databases have no members and no placement. Without a ``component``, the component has
-    the name of the engine. With these guesses, data planes can be queried without waiting for a control plane that may
-    be dead.
+    No cluster is asked, so the databases have no members and no placement. If ``name`` has no ``component``, the
+    component has the name of the engine. With these guesses, data planes can be queried without waiting for a control
+    plane that may be dead.
     """
     names = (name.namespace, name.name)
     return {each: Database(*names, name.component or each.name, definition=each.definition) for each in ENGINES}
 
 
 def choose_database(cluster: Mapping[str, Any] | None, name: DatabaseName) -> Database:
-    """Return the database in this Cluster that this name means.
+    """Return the component ``name.component`` of this Cluster object as a Database, without asking a cluster.
 
-    Without a ``component``, the component with the name of an engine is taken. If ``cluster`` is None or has no such
-    component, the result is an etcd without members, and no error is raised.
+    If ``name`` has no component, the one named ``etcd`` or else ``postgresql`` is taken. If ``cluster`` is None or has
+    no such component, the result is an etcd without members, and no error is raised.
     """
     guesses = guess_databases(name)
     for engine, guess in guesses.items():
@@ -96,9 +99,10 @@ def choose_database(cluster: Mapping[str, Any] | None, name: DatabaseName) -> Da
 
 
 def read_database(client: Client, name: DatabaseName) -> Database:
-    """Read the database that this name means from the control plane.
+    """Read the Cluster ``name`` from the control plane, and return its etcd or PostgreSQL as a Database.
 
-    Raises ModuleError if its Cluster does not exist, or if the database has no members or no placement.
+    A ``component`` in ``name`` chooses among its components. Raises ModuleError if the Cluster does not exist, or if
+    the database has no members or no placement.
     """
     return choose_database(read_cluster(client, name), name)
 

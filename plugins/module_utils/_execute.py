@@ -37,9 +37,9 @@ _WITH_OWN_CHECK: set[RunFunction] = set()
 
 
 def check_identity_itself(run: RunFunction) -> RunFunction:
-    """Exempt a module's ``run()`` from the check of its cluster's identity, as a decorator.
+    """Register a module's ``run()`` as exempt from the check of its cluster's identity, and return it unchanged.
 
-    This is for a module that works on clusters that cannot match the record of contexts.
+    This decorator is for a module that works on clusters that cannot match the record of contexts.
     """
     _WITH_OWN_CHECK.add(run)
     return run
@@ -90,11 +90,12 @@ def _repeat_after_timeouts(run: RunFunction, module: Module[Any]) -> dict[str, A
 
 
 def execute(run: RunFunction, module: Module[Any]) -> dict[str, Any]:
-    """Run a module's ``run()`` and return the result of the task without secrets, also when it has failed.
+    """Call ``run(module)``, and return the result of the task without secrets, also when it has failed.
 
-    An exception becomes a result with ``failed`` and ``msg``. The result always has ``changed``, and has ``warnings``
-    if there are any. It keeps ``diff`` after a success only in diff mode. A patient module is repeated after timeouts.
-    A module ends here both when it runs as an action plugin and when it runs in a process of its own.
+    Before that, the names of contexts in ``module.spec`` are translated, and the identity of the module's own cluster
+    is checked. With ``module.is_patient``, all this is repeated after timeouts. An exception becomes a result with
+    ``failed`` and ``msg``. The result always has ``changed``, and has ``warnings`` if there are any. It keeps ``diff``
+    after a success only in diff mode.
     """
     with temporary_key_files(), limited_plugins():
         return _run_for_result(run, module)
@@ -121,7 +122,11 @@ def read_side_by_side(run: RunFunction, modules: Mapping[str, Module[Any]]) -> d
 
 
 def _run_for_result(run: RunFunction, module: Module[Any]) -> dict[str, Any]:
-    """Run a module's ``run()``, and return its result or its error as the result of a task, without secrets."""
+    """Call ``run(module)``, and return its result or its error as the result of a task, without secrets.
+
+    Any exception becomes a result with ``failed`` and ``msg``. The result always has ``changed``, gets the module's
+    ``warnings``, and keeps ``diff`` after a success only in diff mode. A patient module is repeated after timeouts.
+    """
     if IMPORT_ERROR:
         return {"failed": True, "changed": False, "msg": MISSING_LIBRARY.format(problem=IMPORT_ERROR)}
     try:
@@ -144,7 +149,8 @@ def _run_for_result(run: RunFunction, module: Module[Any]) -> dict[str, Any]:
 def run_module(spec: type[Spec], run: RunFunction) -> None:
     """Run ``run`` as an ordinary Ansible module in a process of its own, print its result, and exit.
 
-    The lines that it displays are returned in ``output_lines``, for the action plugin to show.
+    ``spec`` is the class that declares the module's options, which Ansible validates first. The lines that ``run``
+    displays are returned in ``output_lines``, for the action plugin to show.
     """
     ansible_module = AnsibleModule(argument_spec=make_argument_spec(spec), supports_check_mode=True)
     # Ansible would hide all values of secret options wherever they occur, for example "etcd". The options are not

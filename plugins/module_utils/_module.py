@@ -62,7 +62,7 @@ class Module(Generic[SpecT_co]):
         return Client(make_client_config(self.spec, max(self.spec.request_timeout, at_least)))
 
     def with_spec(self, spec: SpecT) -> Module[SpecT]:
-        """Return this module call with other options. It shares the output, the warnings and the verified UIDs."""
+        """Return a copy of this Module with the options ``spec``. It shares the output, warnings and verified UIDs."""
         return replace(cast("Module[SpecT]", self), spec=spec)
 
 

@@ -44,10 +44,10 @@ def describe_duration(seconds: float) -> str:
 
 
 def format_table(rows: Sequence[Sequence[str]], columns: int = 0) -> list[str]:
-    """Return rows with equally many cells as lines of text, with aligned columns.
+    """Return a line of text for each row, with the cells aligned on the left and two spaces between the columns.
 
-    ``columns`` is the greatest length of a line in characters, or 0 for no limit. To fit that length, the widest cells
-    lose their middle.
+    All rows must have equally many cells, and no header is added. ``columns`` is the greatest length of a line in
+    characters, or 0 for no limit. To fit that length, the middle of the widest cells is replaced by an ellipsis.
     """
     widths = [max(map(len, column)) for column in zip(*rows, strict=True)]
     while 0 < columns < sum(widths) + 2 * (len(widths) - 1):
@@ -62,7 +62,10 @@ def _fit(cell: str, width: int) -> str:
 
 
 def shorten(cell: str) -> str:
-    """Return an error as one line of at most 60 characters without secrets, for a cell of a table."""
+    """Return a text, such as an error, as one line of at most 60 characters without secrets, for a cell of a table.
+
+    A longer text loses its end, and ends with an ellipsis.
+    """
     cell = " ".join(hide_secrets(cell, SECRETS).split())  # nobody would recognize half a secret later
     return cell if len(cell) <= _MAX_CELL else f"{cell[: _MAX_CELL - 1]}…"
 
@@ -85,11 +88,10 @@ def remember_secrets(values: Iterable[str]) -> None:
 
 
 def hide_result_secrets(result: dict[str, Any]) -> dict[str, Any]:
-    """Return the result of a module without secrets.
+    """Return a copy of a module's result in which tokens, private keys and the remembered secrets are hidden.
 
-    A module that succeeds can report errors too, but later tasks use the names and paths in its result. So after a
-    success, remembered secrets with fewer than 16 characters are only hidden in ``warnings``, ``problems`` and
-    ``table``.
+    Unless the result has ``failed``, remembered secrets with fewer than 16 characters are only hidden in ``warnings``,
+    ``problems`` and ``table``. They could be part of a name or a path that later tasks use.
     """
     known = {text for text in SECRETS.copy() if result.get("failed") or len(text) >= _MIN_TOKEN}
     texts = ("warnings", "problems", "table")

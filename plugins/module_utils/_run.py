@@ -62,9 +62,9 @@ def get_run_id() -> RunId:
 
 
 def make_risk(run: str) -> str:
-    """Return the ID of the risk that a person accepts to confirm that this run has ended: ``lease.held=RUN``.
+    """Return ``lease.held=RUN``, the id of the risk with which a person confirms that the run with this ID has ended.
 
-    Accepting the risk has no effect on the Lease of another run.
+    Accepting it allows to take the Lease from that run, and from no other.
     """
     return f"lease.held={run}"
 

@@ -29,17 +29,13 @@ _HELM_WAIT_SECONDS = 600
 def hold_lock(module: Module, client: Client, namespace: str, releases: list[str]) -> Iterator[None]:
     """Hold the Lease in this namespace while the block runs, so that no other run makes changes meanwhile.
 
-    ``releases`` are the Helm releases that the block will change. This first waits for helm processes of a killed run,
-    and deletes the pending revisions of Helm releases that an interrupted run of this collection has left. Releases of
-    others are not checked, because a context can be marked without Helm.
-
-    The Lease is renewed during the block, and checked before each write. If the block fails, the Lease is released, and
-    its annotation keeps the names of the releases that Helm left pending, so that the next run may clear them. Inside
-    another such block nothing happens, because the Lease is held already.
-
+    The Lease is renewed during the block, checked before each write, and released at the end, also after an error.
+    Inside another such block nothing happens. Check mode is not considered: the caller must not enter the block then.
     Raises ModuleError if another run holds the Lease or takes it over, or if an earlier helm does not end.
 
-    Check mode is not considered: the caller must not enter the block then.
+    ``releases`` are the names of the Helm releases that the block will change, if any. If the block fails and leaves
+    some pending, the Lease keeps their names. So this first waits for the helm processes of an interrupted run, and
+    deletes the pending revisions that it has left. Releases that another Helm has left pending are ignored.
     """
     if WRITE_CHECKS:
         yield
@@ -216,10 +212,10 @@ def get_lease_holder(lease: dict[str, Any] | None, now: datetime.datetime) -> st
 def find_interrupted_releases(
     lease: dict[str, Any] | None, now: datetime.datetime, run_id: str, accept: Collection[str] = ()
 ) -> set[str]:
-    """Return the Helm releases that the Lease names as being changed, unless another run may still change them.
+    """Return the names of the Helm releases that the Lease notes as being changed, if no other run holds it ``now``.
 
-    The result is empty while another run than ``run_id`` holds the Lease, unless ``accept`` has the risk that says that
-    the other run has ended.
+    The set is empty while another run than ``run_id`` holds the Lease, unless ``accept`` has ``lease.held=RUN`` for
+    that run, which says that it has ended. Whether the releases are really pending is not checked.
     """
     holder = get_lease_holder(lease, now)
     return get_named_releases(lease) if holder in ("", run_id) or make_risk(holder) in accept else set()
@@ -248,10 +244,10 @@ def acquire_lease(
     duration: int = LEASE_SECONDS,
     accept: Collection[str] = (),
 ) -> None:
-    """Create or take the Lease for this run, and note in it which Helm releases the run will change.
+    """Create or take the Lease for the run ``run_id``, and note in it which Helm releases the run will change.
 
-    ``duration`` is the seconds after which the Lease expires without a renewal. Raises ModuleError if another run holds
-    the Lease, unless ``accept`` has the risk of taking it over from that run.
+    ``duration`` is the seconds after which the Lease expires without a renewal. This does not wait: it raises
+    ModuleError if another run holds the Lease, unless ``accept`` has ``lease.held=RUN`` for that run.
     """
     lease = require_free_lease(client, namespace, run_id, accept)
     body = _make_lease(namespace, run_id, datetime.datetime.now(datetime.UTC), releases, duration)
@@ -270,10 +266,10 @@ def acquire_lease(
 def require_free_lease(
     client: Client, namespace: str, run_id: str, accept: Collection[str] = ()
 ) -> dict[str, Any] | None:
-    """Read the Lease, and raise ModuleError if another run holds it that may not have ended.
+    """Read the Lease, and raise ModuleError if another run than ``run_id`` holds it.
 
-    Returns the Lease, or None if it does not exist. A run counts as ended if ``accept`` has its risk: see
-    ``make_risk``.
+    A holder does not count if its Lease has expired, if its process is known to have ended, or if ``accept`` has
+    ``lease.held=RUN`` for it. Returns the Lease, or None if it does not exist. The Lease is not taken.
     """
     lease = read_lease(client, namespace)
     holder = get_lease_holder(lease, datetime.datetime.now(datetime.UTC))
@@ -314,7 +310,7 @@ def get_lease_minutes(lease: dict[str, Any] | None) -> int:
 
 
 def _get_duration(lease: dict[str, Any] | None) -> int:
-    """Return the duration of the Lease in seconds, or the default if it has none."""
+    """Return ``leaseDurationSeconds`` of the Lease, or 1200 if it has none or ``lease`` is None."""
     return int((lease or {}).get("spec", {}).get("leaseDurationSeconds") or LEASE_SECONDS)
 
 

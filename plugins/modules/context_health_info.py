@@ -96,9 +96,10 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.fail
 def run(module: Module[HealthSpec]) -> dict[str, Any]:
     """Observe all data planes until their verdicts are stable, and display the verdicts as a table.
 
-    Returns ``verdicts``, ``quorums``, ``members``, ``marked``, ``not_checked``, ``samples`` and ``table``, as RETURN
-    describes them. This can create a temporary Pod in the control plane. A dead cluster is no error. Raises ModuleError
-    if the options ``window`` and ``samples`` are too small for a verdict.
+    The result has the ``verdicts`` by data plane, the ``members`` of each database, its ``quorums`` now and without
+    each data plane, the ``marked`` contexts, the raw ``samples``, and lines in ``not_checked`` and ``table``. This can
+    create a temporary Pod in the control plane, but sets no mark. A dead cluster is no error. Raises ModuleError if the
+    options ``window`` and ``samples`` are too small for a verdict.
     """
     require_long_observation(module.spec)
     health = observe_health(module)

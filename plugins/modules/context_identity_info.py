@@ -80,8 +80,9 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.inst
 def run(module: Module[IdentitySpec]) -> dict[str, Any]:
     """Return the identity of the task's cluster, and how tasks of kubernetes.core reach that cluster.
 
-    The result has only the key ``identity``, which RETURN describes. Raises ModuleError if the option ``expected_uid``
-    is set and the cluster has another identity.
+    The result has only the key ``identity``, a dictionary with the cluster's ``uid``, ``server`` and ``ca_hash``, the
+    ``context``, ``kubeconfig`` and ``environment`` for those tasks, and ``control_plane_uid``, ``data_planes`` and
+    ``names``. Raises ModuleError if the option ``expected_uid`` is set and the cluster has another identity.
     """
     identity = describe_identity(module)
     expected_uid = module.spec.expected_uid

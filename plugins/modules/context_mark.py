@@ -167,8 +167,10 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.fail
 def run(module: Module[FailoverSpec]) -> dict[str, Any]:
     """Mark data planes as unavailable to the operator or remove their marks, as the option ``state`` says.
 
-    Both change the operator's Deployments and the record of marks in the control plane. RETURN describes the result.
-    Raises ModuleError with all refusals that were not accepted.
+    Without the option ``names``, all dead contexts are marked, or all marks are removed. Both change the operator's
+    Deployments and the record of marks in the control plane, and wait until the operator works. The result has the
+    contexts that are ``marked`` afterwards, the ``verdicts``, the ``refusals``, and more that RETURN describes. Raises
+    ModuleError with all refusals that were not accepted, or if the operator does not work afterwards.
     """
     return mark_contexts(module) if module.spec.state == MARKED else unmark_contexts(module)
 

@@ -103,9 +103,10 @@ def run(module: Module[CrdSpec]) -> dict[str, Any]:
 
 
 def _is_recorded(body: dict[str, Any], recorded: dict[str, Any], live: dict[str, int], version: str) -> bool:
-    """Return whether this CRD was applied from this version of the source, and has not changed since.
+    """Return whether the CRD ``body`` was applied from this ``version`` of the source, and has not changed since.
 
-    ``recorded`` is the record of applied CRDs, and ``live`` has the present generation of each CRD in the cluster.
+    ``recorded`` is the record of applied CRDs, with ``version`` and ``generations``. It must have this version, and the
+    same generation for the CRD as ``live``, which maps the name of each CRD in the cluster to its present generation.
     """
     name = body["metadata"]["name"]
     known = recorded.get("generations", {}).get(name)
@@ -135,7 +136,7 @@ def _apply_crds(client: Client, bodies: list[dict[str, Any]]) -> dict[str, int]:
 
 
 def _make_record(namespace: str, record: dict[str, Any]) -> dict[str, Any]:
-    """Return the ConfigMap that holds the record of applied CRDs as JSON."""
+    """Return the body of the ConfigMap for the record of applied CRDs, with ``record`` as JSON in ``data.record``."""
     return {
         "apiVersion": "v1",
         "kind": "ConfigMap",
@@ -145,9 +146,10 @@ def _make_record(namespace: str, record: dict[str, Any]) -> dict[str, Any]:
 
 
 def _make_result(name: str, method: str) -> dict[str, Any]:
-    """Return the dictionary for the CRD ``name`` in the result ``objects``, with the keys that RETURN describes.
+    """Return the dictionary that describes the CRD ``name`` in the module's result ``objects``.
 
-    ``method`` is ``apply`` or ``none``, and only the first counts as ``changed``.
+    Its keys are ``api_version``, ``kind``, an empty ``namespace``, ``name``, ``method`` and ``changed``. ``method`` is
+    ``apply`` or ``none``, and only the first counts as ``changed``.
     """
     return {
         "api_version": "apiextensions.k8s.io/v1",

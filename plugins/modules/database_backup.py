@@ -151,11 +151,11 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.oper
 
 
 def run(module: Module[BackupSpec]) -> dict[str, Any]:
-    """Make a new backup of the database that the options name, also while the control plane is down.
+    """Make a new backup of the database that the options name and delete old ones, also without the control plane.
 
-    An engine that takes its own backups, as PostgreSQL does, is asked for one. Of an etcd, a snapshot is saved in a
-    folder or a store, and old backups are deleted. RETURN describes the result. Raises ModuleError or ApiError if no
-    backup could be made.
+    A member of a PostgreSQL writes a base backup to the store itself. Of an etcd, a snapshot is saved in a folder or a
+    store. Returns ``changed`` and a ``summary``, and for an etcd also ``backup``, ``location``, ``deleted`` and
+    ``damaged``. Raises ModuleError or ApiError if no backup could be made.
     """
     cluster, marked, record = _read_control_plane(module, Contexts(module.spec))
     database = choose_database(cluster, module.spec)
@@ -240,7 +240,11 @@ def _note(module: Module[BackupSpec], backup: Backup, location: str, uids: Mappi
 
 
 def _describe(module: Module[BackupSpec], store: BackupStore, backup: Backup, deleted: int) -> str:
-    """Return the summary of a backup for the user. ``deleted`` is the number of old backups that were deleted."""
+    """Return one line that says where a snapshot was saved, from which member, and its revision, keys and size.
+
+    The line ends with ``deleted``, the number of old backups that were deleted. In check mode it begins with
+    ``would save``, and has only the member, the location and that number.
+    """
     if module.check_mode:
         return (
             f"would save a snapshot of {backup.context} {backup.member} in {store.location}, and delete {deleted} old"
@@ -280,10 +284,11 @@ def _read_control_plane(
 
 
 def _save(module: Module[BackupSpec], store: BackupStore, source: BackupSource, backup: Backup) -> Backup:
-    """Take a snapshot, save it with its manifest in the folder or store, and return the complete backup.
+    """Take a snapshot from ``source``, save it with its manifest in ``store``, and return the complete backup.
 
-    An incomplete manifest is written first, so that a later run finds and deletes what this run leaves if it is killed.
-    After an ApiError or a ModuleError, the files are deleted at once.
+    ``backup`` has the name and the time of the new backup. The result is a copy with the facts of the snapshot, such as
+    its size, and the state ``complete``. An incomplete manifest is written first, so that a later run finds and deletes
+    what this run leaves if it is killed. After an ApiError or a ModuleError, the files are deleted and it is raised.
     """
     spec = module.spec
     write_manifest(store, backup)
@@ -300,9 +305,9 @@ def _save(module: Module[BackupSpec], store: BackupStore, source: BackupSource, 
 
 
 def _delete(module: Module[BackupSpec], store: BackupStore, backups: Iterable[Backup]) -> list[Backup]:
-    """Delete these backups, and return those that were deleted.
+    """Delete the files of these backups from the folder or store, and return the backups that were deleted.
 
-    An error is only a warning, because a new backup matters more.
+    A ModuleError only causes a warning, and the next backup is tried. Check mode is not considered.
     """
     deleted = []
     for backup in backups:

@@ -150,9 +150,10 @@ def run(module: Module[EndpointsSpec]) -> dict[str, Any]:
     """Find the addresses of a database's members, test each from every vantage, and display them as a table.
 
     The tests can create temporary Pods. The control plane may be down: the Cluster then comes from its copies in the
-    data planes. RETURN describes the result, whose key ``rendered`` has the configuration for clients that the option
-    ``render`` asks for. With the option ``directory``, the files for clients are written there. Raises ModuleError if
-    that configuration would lead nowhere or lack addresses, so that clients keep what they have.
+    data planes. The result has the members with their addresses as ``endpoints``, lines in ``problems`` and ``table``,
+    and as ``rendered`` the configuration for clients in each format of the option ``render``. With the option
+    ``directory``, the files for clients are written there. Raises ModuleError if that configuration would lead nowhere
+    or lack addresses, so that clients keep what they have.
     """
     spec = module.spec
     contexts = Contexts(spec)
@@ -288,9 +289,10 @@ def _complete_member_list(
 
 
 def _find_control_plane_problems(clusters: Mapping[str, Mapping[str, Any]], control: str) -> list[str]:
-    """Return a line if the control plane could not be read, because the marks are unknown then.
+    """Return a list with one line if the facts of the control plane have an ``error``, or else an empty list.
 
-    The problems of data planes are reported with their members.
+    The line has the error, and says that the marks are unknown. ``clusters`` has the facts by context. ``control`` is
+    the control plane's context, or "" if there is none, which is no problem.
     """
     if not control or not clusters[control]["error"]:
         return []
@@ -311,13 +313,16 @@ def _make_endpoint_result(member: rules.ReachableMember, protocols: Mapping[str,
 
 
 def _describe_commits(commits: Mapping[str, float]) -> list[str]:
-    """Return one line with the milliseconds that a commit from each data plane waits, or no line without times."""
+    """Return a list with one line that says how long a commit from each data plane waits for the network.
+
+    ``commits`` has the milliseconds by context. If it is empty, so is the list.
+    """
     times = ", ".join(f"from {context} {milliseconds:.1f} ms" for context, milliseconds in commits.items())
     return [f"a commit waits for the network: {times}. Disks and queries add to that"] if commits else []
 
 
 def _list_skipped_vantages(vantages: Mapping[str, Mapping[str, str]]) -> list[str]:
-    """Return a line with the reason for each vantage from which the addresses were not tested."""
+    """Return a line ``NAME: not tested from there: REASON`` for each vantage whose ``reason`` is not empty."""
     return [
         f"{vantage}: not tested from there: {entry['reason']}" for vantage, entry in vantages.items() if entry["reason"]
     ]
@@ -328,8 +333,9 @@ def format_endpoints(
 ) -> list[str]:
     """Return the lines of a table with a row for each address of each member, in the order of ``members``.
 
-    A member without an address gets one row. ``protocols`` has the protocol of each ``host:port``, and ``vantages``
-    gives the order in which the times from the vantages are shown.
+    Below a header, each row has the context, the member, its role, ``host:port``, the kind of address, the times from
+    the vantages that reached it, and the protocol. A member without an address gets one row, with dashes for it.
+    ``protocols`` has the protocol of each ``host:port``, and ``vantages`` gives the order of the times.
     """
     rows = [_HEADER]
     for member in members:

@@ -135,10 +135,11 @@ def run(module: Module[MetricsSpec]) -> dict[str, Any]:
 
 
 def _read_overdue_times(module: Module[MetricsSpec], clients: Mapping[str, Client]) -> dict[str, float]:
-    """Return when certificates have a quarter of their life left, for each database and for the mesh.
+    """Read when the first certificate of each database, and of the mesh, has only a quarter of its life left.
 
-    The times are in seconds since the epoch, or 0 without such a certificate. All databases in the option
-    ``namespaces`` count, so that a run for one of them keeps the alerts of the others.
+    The keys are ``namespace/name`` and ``the mesh``. The times are in seconds since the epoch, or 0 without a
+    certificate. All databases in the option ``namespaces`` count, so that a run for one of them keeps the alerts of the
+    others. ``clients`` has the data planes whose mesh certificates count, besides those of the control plane.
     """
     control = module.client()
     contexts = Contexts(module.spec)
@@ -155,15 +156,19 @@ def _has_operator(client: Client, bodies: Sequence[Body]) -> bool:
 
 
 def _list_exporters(context: str, clusters: Mapping[str, Body], image: str) -> list[Body]:
-    """Return the Deployments of the exporters that the databases of these Clusters need in one data plane."""
+    """Return the body of an exporter's Deployment for each member that a PostgreSQL has in the data plane ``context``.
+
+    ``clusters`` are Cluster objects by ``namespace/name``. An etcd gets no exporter. No cluster is asked.
+    """
     databases = split_databases(clusters, (POSTGRESQL.definition,)).supported
     return [body for database in databases for body in list_exporters(clusters[database.key], context, image)]
 
 
 def _list_policies(context: str, clusters: Mapping[str, Body], namespace: str) -> list[Body]:
-    """Return the NetworkPolicies that let Prometheus reach the metrics of these Clusters in one data plane.
+    """Return the bodies of the NetworkPolicies that let Prometheus reach the metrics in the data plane ``context``.
 
-    ``namespace`` is the namespace of Prometheus.
+    ``clusters`` are Cluster objects by ``namespace/name``, of which only those with a member in that data plane count.
+    ``namespace`` is the namespace of Prometheus. No cluster is asked.
     """
     return [
         prometheus.make_policy(database, source, namespace)

@@ -71,10 +71,12 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.oper
 
 
 def run(module: Module[RepairSpec]) -> dict[str, Any]:
-    """Let the engine of a database repair all members that can be repaired.
+    """Repair the broken members of the database that the options name, and make room if the database is full.
 
-    Returns the engine's result with ``steps``, ``left_out`` and ``table``. Raises ModuleError with the members that
-    cannot be repaired, or if the engine or the release series of KubeBlocks does not support a repair.
+    Members in marked contexts are left out. Returns ``changed``, a line for each of the ``steps`` that were taken, the
+    members that were ``left_out``, and a ``table``. Check mode only lists the steps. Raises ModuleError if the database
+    does not exist, if members cannot be repaired, or if its engine or the release series of KubeBlocks does not support
+    a repair.
     """
     database = read_database(module.client(), module.spec)
     database.series.require(database.key, REPAIR)

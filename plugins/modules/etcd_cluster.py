@@ -157,13 +157,14 @@ _SETTINGS = ("heartbeat_interval", "election_timeout", "quota", "retention")
 def run(module: Module[EtcdSpec]) -> dict[str, Any]:
     """Create or update the Cluster of an etcd, and wait until its members work.
 
-    The steps are the remains of deleted Clusters, the role labels, the version, the Cluster, the certificates, the
-    member list, the settings, the copies of the Cluster in the data planes, and the check of the ports. The version
-    comes before the Cluster, because KubeBlocks would restart the members itself if the version were changed there.
-    Without the option ``contexts``, only the Cluster and the objects that it needs are written.
+    In this order, it deletes the remains of deleted Clusters, corrects role labels, updates the version, writes the
+    Cluster, renews certificates, corrects the member list, waits for the members, applies settings such as the quota,
+    saves copies of the Cluster in the data planes, and checks that other Pods cannot reach KubeBlocks' agent. The
+    version comes before the Cluster, because KubeBlocks would otherwise restart the members itself. Without the option
+    ``contexts``, only the Cluster and the objects that it needs are written, and nothing is waited for.
 
-    Returns the joined results of the steps, as RETURN describes them. Raises ModuleError if a change is refused, or if
-    the etcd does not work in time.
+    Returns the joined results of these steps, such as ``changed``, ``objects``, ``version`` and ``settings``. Raises
+    ModuleError if a change is refused, or if the etcd does not work in time.
     """
     spec = module.spec
     key = spec.key
@@ -188,8 +189,9 @@ def run(module: Module[EtcdSpec]) -> dict[str, Any]:
 def _correct_role_labels(module: Module[EtcdSpec], state: MembersState) -> dict[str, Any]:
     """Correct the role labels of the etcd's Pods if ``state`` shows a wrong one, and return ``{"changed": bool}``.
 
-    Marked data planes are skipped. The phase of the Cluster says nothing about the labels, because an operator that
-    misses labels does not update the phase either.
+    A label is wrong if it differs from the role, ``leader`` or ``follower``, that the member itself reports. Marked
+    data planes are skipped, and check mode writes nothing. The phase of the Cluster says nothing about the labels,
+    because an operator that misses labels does not update the phase either.
     """
     if not any(choose_new_role_label(sample) for sample in state.samples):
         return {"changed": False}
@@ -200,11 +202,10 @@ def _correct_role_labels(module: Module[EtcdSpec], state: MembersState) -> dict[
 def _await_members(module: Module[EtcdSpec], key: str, applied: dict[str, Any], before: MembersState) -> dict[str, Any]:
     """Write moved peer addresses into the member list, and wait until all members of the etcd work.
 
-    A member whose address has moved is restarted. ``before`` is the state of the members at the start of the run. If
-    nothing was changed, it serves as the first check.
-
-    Returns the result ``applied`` with these changes added. Raises ModuleError if the etcd is not healthy after the
-    timeout, except in check mode.
+    A member whose address has moved is restarted. ``applied`` is the module's result so far, and is returned with these
+    changes added. ``before`` is the state of the members at the start of the run, which serves as the first check if
+    nothing was changed. Raises ModuleError, which names the etcd by ``key``, if it is not healthy after the timeout,
+    except in check mode.
     """
     moved = update_peer_urls(module)
     is_changed = applied["changed"] or bool(moved and moved["changed"])

@@ -191,9 +191,10 @@ def _is_own_port(body: Mapping[str, Any]) -> bool:
 
 
 def _set_client_port(body: Mapping[str, Any], *, is_open: bool) -> dict[str, Any]:
-    """Return what this collection applies to a peer Service of KubeBlocks: the client port, or no port.
+    """Return a partial Service to apply to the peer Service ``body``: with only the client port, or with no port.
 
-    The body has the UID, so that the API server creates no new Service if this one was deleted meanwhile.
+    It has the port if ``is_open`` is true. Nothing is written, and ``body`` is not changed. The result has the
+    Service's UID, so that the API server creates no new Service if this one was deleted meanwhile.
     """
     metadata = {key: body["metadata"][key] for key in ("namespace", "name", "uid")}
     spec = {"ports": [rules.CLIENT_PORT_ENTRY]} if is_open else {}

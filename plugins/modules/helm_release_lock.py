@@ -177,7 +177,10 @@ def _lock(
 
 
 def _refuse_other_helm(client: Client, record: Mapping[str, Any]) -> NoReturn:
-    """Raise the ModuleError for a release that a Helm outside of this collection has left pending."""
+    """Raise a ModuleError that says that another Helm has left a release pending, and suggests ``helm rollback``.
+
+    ``record`` has the ``namespace``, ``name`` and ``status`` of the release. Nothing is checked here.
+    """
     raise ModuleError(
         f"{client.context}: cannot use Helm release {record['namespace']}/{record['name']}: it is {record['status']}, "
         "but not by an interrupted run of this collection. Wait until the other Helm has finished, or clear the "

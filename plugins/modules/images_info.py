@@ -56,8 +56,9 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.inst
 def run(module: Module[ImagesSpec]) -> dict[str, Any]:
     """Render the option ``charts`` with helm, and return the images of all Pods that the charts make.
 
-    No cluster is contacted. Returns the sorted names as ``images``, and the name, version and repository of each chart
-    as ``charts``. Raises ModuleError if a chart cannot be rendered.
+    No cluster is contacted. Of the database images that an addon offers, only those for the option ``versions`` count.
+    Returns the sorted names as ``images``, and as ``charts`` one string ``REF VERSION REPOSITORY`` for each chart.
+    Raises ModuleError if a chart cannot be rendered.
     """
     spec = module.spec
     charts = [each | {"repo": choose_repository(spec.repository, each["ref"])} for each in spec.charts]

@@ -76,9 +76,10 @@ _SECONDS = 30.0
 def run(module: Module[LostControlPlaneSpec]) -> dict[str, Any]:
     """Detach the data planes that still belong to the lost control plane, whose identity is the option ``uid``.
 
-    Each of them gets a new ServiceAccount for the operator, and loses the annotation that names its control plane.
-    Returns ``changed``, and these data planes as ``detached``. Raises ModuleError before any change if a data plane
-    does not respond, if ``uid`` does not fit, or if the takeover could not be finished afterwards.
+    Each of them gets a new ServiceAccount for the operator, which ends the old tokens, and loses the annotation that
+    names its control plane. Returns ``changed``, and these data planes as ``detached``. Raises ModuleError before any
+    change if a data plane does not respond or belongs to a third control plane, if ``uid`` is empty or that of the
+    present control plane, or if the takeover could not be finished afterwards.
     """
     spec = module.spec
     contexts = Contexts(module.spec)
@@ -103,10 +104,11 @@ def run(module: Module[LostControlPlaneSpec]) -> dict[str, Any]:
 
 
 def _find_obstacles(clients: Mapping[str, Client], namespace: str) -> list[str]:
-    """Return a line for each thing that would stop the takeover after these data planes are detached.
+    """Query these data planes, and return a line for each thing that would stop the takeover after they are detached.
 
-    These are missing permissions, or else contexts that had another name in KubeBlocks. Raises ModuleError if the
-    release series of KubeBlocks does not support a takeover.
+    The lines name the permissions that a credential lacks. Only if none is missing, they name the contexts that had
+    another name in KubeBlocks. ``namespace`` is the name of the operator's namespace. Raises ModuleError if the release
+    series of KubeBlocks does not support a takeover.
     """
     for context, client in clients.items():
         client.series.require(context, TAKEOVER)

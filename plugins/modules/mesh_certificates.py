@@ -147,10 +147,10 @@ def run(module: Module[MeshCertificatesSpec]) -> dict[str, Any]:
 
 
 def _keep_secrets_of_helm(client: Client, spec: MeshCertificatesSpec) -> list[Change]:
-    """Return the changes that keep Helm from deleting the Secrets of the mesh's CA and certificates.
+    """Return a change that adds ``helm.sh/resource-policy: keep`` to each Secret of the mesh that Helm owns.
 
-    Helm owns these Secrets if Cilium was installed with other values. It deletes what the new values no longer contain,
-    unless the object has the annotation ``helm.sh/resource-policy: keep``.
+    Only the Secrets of the CA and of the four certificates count, unless they have that annotation already. Nothing is
+    written. Helm owns them if Cilium was installed with other values, and would delete what the new values lack.
     """
     names = [CA_SECRET, *(certificate.secret for certificate in make_certificate_specs(spec))]
     secrets = client.list(f"/api/v1/namespaces/{spec.namespace}/secrets", metadata_only=True)
@@ -225,7 +225,11 @@ def _read_or_create_ca(module: Module[MeshCertificatesSpec], client: Client) -> 
 
 
 def _find_renewal_reasons(spec: MeshCertificatesSpec, client: Client, ca: SecretData) -> dict[str, str]:
-    """Return why each certificate of the mesh API must be replaced, by its Secret. Good ones are left out."""
+    """Read the certificates of the mesh API, and map the Secret's name of each that must be replaced to the reason.
+
+    A certificate must be replaced if it is missing, is not signed by ``ca``, does not fit its key or its desired names,
+    or has less than half of the option ``days`` left. ``ca`` is the data of the CA's Secret.
+    """
     min_seconds_left = RENEWAL_SHARE * spec.days * 86400
     reasons = {
         certificate.secret: find_renewal_reason(
@@ -286,10 +290,10 @@ def _read_cas(module: Module[MeshCertificatesSpec], client: Client) -> dict[str,
 def _choose_ca(spec: MeshCertificatesSpec, answers: Mapping[str, SecretData]) -> SecretData:
     """Return the CA that the data planes already have, or an empty dictionary if none has one.
 
-    ``answers`` has the data of the CA's Secret by inventory host. The result has ``ca.crt``, and ``ca.key`` if any data
-    plane has the private key. Raises ModuleError if they have different CAs. It also does if too few of them have the
-    CA and the risk ``mesh.existing_ca`` is not accepted, because a single data plane could then decide whom all
-    clusters trust.
+    ``answers`` has the data of the CA's Secret by inventory host, which is empty where there is none. The result has
+    ``ca.crt``, and ``ca.key`` if any data plane has the private key. Raises ModuleError if they have different CAs. It
+    also does unless at least two and more than half of them have the CA, or the risk ``mesh.existing_ca=ID`` is
+    accepted, because a single data plane could otherwise decide whom all clusters trust.
     """
     cas = {name: ca for name, ca in answers.items() if ca}
     versions = list_versions({name: ca.get("ca.crt", b"").strip().decode(errors="replace") for name, ca in cas.items()})
@@ -309,9 +313,10 @@ def _choose_ca(spec: MeshCertificatesSpec, answers: Mapping[str, SecretData]) ->
 
 
 def _make_secret(namespace: str, name: str, files: SecretData, *, kind: str = "Opaque") -> dict[str, Any]:
-    """Return the body of a Secret with these files, which belongs to this collection and which Helm keeps.
+    """Return the body of a Secret of the type ``kind``, with our labels and the annotation that makes Helm keep it.
 
-    Without the annotation that says so, Helm would delete the CA when its values change.
+    ``files`` maps each key to its plain bytes, which are encoded in base64 here. Without the annotation, Helm would
+    delete the CA when its values change.
     """
     metadata: dict[str, Any] = {
         "namespace": namespace,

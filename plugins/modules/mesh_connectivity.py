@@ -198,11 +198,12 @@ def _run_tests(spec: ConnectivitySpec, sites: Mapping[str, MeshSite]) -> list[me
 def _start_pod(
     spec: ConnectivitySpec, site: MeshSite, name_format: str, clusters: Sequence[str], stack: ExitStack
 ) -> dict[str, Any]:
-    """Create the test Pod and the global Services in one cluster, and return the running Pod.
+    """Create the test Pod and the global Services in the cluster ``site``, and return the running Pod.
 
-    All clusters get the same Services: one with the Pods of all clusters, and one for the Pod of each cluster.
-    ``name_format`` makes their names from a suffix. They are deleted with the Pod when ``stack`` is closed. Raises
-    ModuleError if the cluster does not have its recorded identity, or if the Pod does not start.
+    All clusters get the same Services: one with the Pods of all clusters, and one for the Pod of each of ``clusters``,
+    which are names in the mesh. ``name_format`` is the name of a Service, with ``{}`` for its suffix. The Pod and the
+    Services are deleted when ``stack`` is closed. Raises ModuleError if the cluster does not have its recorded
+    identity, or if the Pod does not start.
     """
     client = site.client
     namespace = spec.operator_namespace
@@ -227,9 +228,10 @@ def get_program() -> str:
 
 
 def _make_service(namespace: str, name: str, pod: Mapping[str, Any], *, selects: bool) -> dict[str, Any]:
-    """Return a global Service that belongs to the Job of this test Pod, and leads to the Pod if ``selects`` is true.
+    """Return the body of a global Service that leads to this test Pod if ``selects`` is true, or else to no local Pod.
 
-    So a Service can exist in every cluster and have a Pod behind it in only one, like those of KubeBlocks in a mesh.
+    The Pod's Job owns it. So a Service can exist in every cluster and have a Pod behind it in only one, like those of
+    KubeBlocks in a mesh.
     """
     job = pod["metadata"]["ownerReferences"][0]
     label = pod["metadata"]["labels"][PROBE_LABEL]
@@ -251,7 +253,11 @@ def _make_service(namespace: str, name: str, pod: Mapping[str, Any], *, selects:
 def _make_result(
     module: Module[ConnectivitySpec], results: Sequence[mesh_checks.Result], marked: Sequence[str]
 ) -> dict[str, Any]:
-    """Display the test results and return the result of the module, or raise ModuleError with it if a test failed."""
+    """Display the test results and return the result of the module, or raise ModuleError with it if a test failed.
+
+    The result has ``healthy``, a dictionary for each test in ``checks``, the displayed lines as ``table``, XML as
+    ``junit``, and ``marked``, the hosts that were not tested because of a mark.
+    """
     lines = mesh_checks.format_results(results)
     failures = mesh_checks.list_failures(results)
     module.display(*lines)

@@ -114,8 +114,10 @@ _MIN_DAYS = 30  # site and the CronJob renew certificates earlier
 def run(module: Module[MeshInfoSpec]) -> dict[str, Any]:
     """Read and display the state of the mesh, and with the option ``wait`` wait until all clusters are connected.
 
-    Returns ``healthy``, ``links``, ``clusters``, ``marked``, ``findings``, ``failures`` and ``table``, as RETURN
-    describes them. With ``wait``, raises ModuleError with what is still missing after the timeout.
+    Marked clusters are left out. The result has a dictionary in ``links`` for each pair of clusters and direction,
+    whether all of them are ``healthy``, the facts of the ``clusters`` by inventory host, ``marked``, ``findings``,
+    ``failures`` and ``table``. A broken mesh is no error without ``wait``. With it, raises ModuleError with what is
+    still missing after the timeout.
     """
     spec = module.spec
     result: dict[str, Any] = {}
@@ -145,8 +147,9 @@ def _list_missing(link: MeshLink, spec: MeshInfoSpec) -> list[str]:
 def read_mesh(spec: MeshInfoSpec) -> tuple[list[MeshLink], dict[str, Any]]:
     """Query all clusters of the mesh that are not marked, and return their connections and the module's result.
 
-    There is one connection for each pair of clusters and direction. A cluster that does not respond causes no error:
-    its facts only have the key ``problem``.
+    There is one connection for each pair of clusters and direction. The result has ``links``, ``healthy``,
+    ``clusters``, ``marked``, ``findings``, ``failures`` and ``table``. A cluster that does not respond causes no error:
+    its facts in ``clusters`` only have the key ``problem``.
     """
     contexts = Contexts(spec, by="name")
     members, marked = get_mesh_members(contexts, contexts.client(contexts.control), spec.operator_namespace)
@@ -183,7 +186,10 @@ def _describe_broken(links: Sequence[MeshLink]) -> list[Finding]:
 
 
 def _describe_lost_nodes(facts: Mapping[str, MeshState]) -> list[Finding]:
-    """Return a warning for each node that was not checked because it does not respond."""
+    """Return a warning for each node in the ``lost_nodes`` of a cluster: it does not respond, and was not checked.
+
+    ``facts`` are by inventory host, which becomes the subject of the warning.
+    """
     return [
         Finding("status.mesh_node", name, f"node {node} does not respond, and was not checked", severity=Severity.WARN)
         for name, state in facts.items()
@@ -248,7 +254,10 @@ def format_matrix(members: Sequence[MeshMember], links: Sequence[MeshLink]) -> l
 
 
 def _format_cell(link: MeshLink) -> str:
-    """Return the state of a connection in a few words, such as ``ok``, ``not probed yet`` or ``broken``."""
+    """Return ``ok`` for a healthy connection, ``broken`` if it has problems, and otherwise ``not probed yet``.
+
+    If it has problems although the agents report the peer as ready, the text is ``broken, but agents report ok``.
+    """
     if not link.problems:
         return "ok" if link.healthy else "not probed yet"
     return "broken, but agents report ok" if link.agents_ready else "broken"

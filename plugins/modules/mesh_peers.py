@@ -126,9 +126,10 @@ class PeerChanges:
         return bool(self.lists or self.pods or self.kept[0] != self.kept[1])
 
     def changes(self) -> list[Change | Removal]:
-        """Return the changes of the Secrets and Pods for the module's result and diff.
+        """Return a Change for each Secret and Pod to write in this cluster, for the module's result and diff.
 
-        The diff shows the names of peers, and not their entries.
+        The Secret with the removed entries gives a Removal instead if it becomes empty. The diff shows the names of
+        peers, and not their entries.
         """
         changes: list[Change | Removal] = []
         before, after = self.kept
@@ -210,7 +211,12 @@ def _add_warnings(
     unmanaged: Sequence[str],
     disconnected: Sequence[str],
 ) -> None:
-    """Warn of clusters whose Helm release lacks a returned peer, or whose Cilium this collection does not manage."""
+    """Add up to two warnings to the task: one for the ``outdated`` clusters, and one for the ``unmanaged`` ones.
+
+    The first says that their Helm release of Cilium lacks the ``returned`` peers. The second asks the user to remove
+    the ``disconnected`` peers there, because this collection does not manage their Cilium. Each is left out if it has
+    no cluster. All four lists have inventory hosts.
+    """
     if outdated:
         module.warn(
             f"{', '.join(outdated)}: Cilium's release does not contain {', '.join(returned)}, which returned. Run "
@@ -268,10 +274,10 @@ def _read_entries(client: Client, name: str) -> SecretData:
 
 
 def _find_outdated_pods(client: Client, disconnected: str) -> dict[str, str]:
-    """Map the name of each Pod of Cilium that was not made to reload the current peer list to its annotation.
+    """Return the Pods of Cilium that must reload their peer list, each by its name with its present annotation.
 
-    These are the Pods whose annotation differs from ``disconnected``, the names of the disconnected peers joined by
-    commas. A missing annotation counts as "".
+    The annotation has the names of the peers that were disconnected at the Pod's last reload, joined by commas, and
+    counts as "" if it is missing. A Pod is returned if that differs from ``disconnected``, which has the same form.
     """
     pods = [pod for program in PEER_APPS for pod in client.list(_PODS, labels=f"k8s-app={program}")]
     annotations = {
@@ -308,12 +314,18 @@ def _make_data_patch(before: SecretData, after: SecretData) -> dict[str, str | N
 
 
 def _make_diff(name: str, before: SecretData, after: SecretData) -> Change:
-    """Return the change of a Secret's data for the diff. A Secret without data before counts as created."""
+    """Return the Change of the Secret ``name`` in Cilium's namespace, from the data ``before`` to the data ``after``.
+
+    Removed keys are None in the desired Secret. If ``before`` is empty, the Secret counts as created.
+    """
     return Change(_make_secret(name, before) if before else None, _make_secret(name, _make_data_patch(before, after)))
 
 
 def _make_secret(name: str, data: Mapping[str, str | None]) -> dict[str, Any]:
-    """Return the body of a Secret in Cilium's namespace. Only that with the removed entries gets our labels."""
+    """Return the body of the Secret ``name`` in Cilium's namespace, with ``data``, which must be in base64 already.
+
+    Only the Secret that saves the entries removed from the peer lists gets the labels of this collection.
+    """
     metadata: dict[str, Any] = {"namespace": NAMESPACE, "name": name}
     if name == KEPT_SECRET:
         metadata["labels"] = dict(OWN_LABELS)

@@ -167,10 +167,11 @@ def make_plan(
 ) -> dict[str, Any]:
     """Return the Helm release of Cilium for each cluster of the mesh that has responded and is not marked.
 
-    The keys are inventory hosts. Each entry has ``cluster``, ``version``, ``helm_values``, ``server_names`` and
-    ``wait``, as RETURN describes them. ``clusters`` has the facts of the clusters that have responded. Any other
-    cluster stays a peer, with its configured endpoints or the addresses that the others know. The ``disconnected``
-    clusters are in no list of peers.
+    The result and all parameters name clusters by their inventory hosts. Each entry has the name in the mesh as
+    ``cluster``, Cilium's ``version``, the complete ``helm_values``, further ``server_names`` for its certificate, and
+    whether Helm may ``wait``. ``clusters`` has the facts of the clusters that have responded. Any other cluster stays a
+    peer, with its configured endpoints or the addresses that the others know. The ``disconnected`` clusters are in no
+    list of peers.
     """
     members = {config.context: config for config in select_members(configs.values())}
     peers = {}

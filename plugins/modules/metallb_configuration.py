@@ -187,7 +187,10 @@ def _wait_for_webhook(module: Module[MetallbSpec], client: Client, changes: Sequ
     timeout = module.spec.wait_timeout
 
     def refused() -> list[str]:
-        """Try the changes as a dry run, and return why the webhook is not ready, or raise ModuleError if it refuses."""
+        """Try the changes as a dry run, and return the reasons of the errors that may pass, or [] if all are accepted.
+
+        Such errors mean that the webhook is not ready yet. Any other error raises ModuleError.
+        """
         problems: list[ApiError] = []
         for change in changes:
             try:
@@ -249,8 +252,8 @@ def _wait_until_valid(module: Module[MetallbSpec], client: Client, before: Mappi
 def _list_missing(states: Sequence[Mapping[str, str]], before: Mapping[str, str]) -> list[str]:
     """Return a line for each component of MetalLB that has not found the new configuration valid yet.
 
-    A state whose time is still that in ``before`` counts as not checked. There is also a line if the controller has no
-    state yet.
+    A state gets a line if its ``result`` is not ``Valid``, and one if its time ``at`` is still that in ``before``,
+    which has the times before the change by the name of the state. There is also a line if the controller has no state.
     """
     missing = [
         f"{state['name']} has not checked it yet" for state in states if before.get(state["name"]) == state["at"]

@@ -110,7 +110,10 @@ def run(module: Module[DriftSpec]) -> dict[str, Any]:
 
 
 def _name_control_plane(body: dict[str, Any], namespace: str, uid: str) -> dict[str, Any]:
-    """Return a definition, annotated with the control plane's ``uid`` if it defines the Namespace ``namespace``."""
+    """Return a copy of ``body`` annotated with the control plane's ``uid``, if it is the Namespace ``namespace``.
+
+    Any other object is returned as it is.
+    """
     if body.get("kind") != "Namespace" or body["metadata"]["name"] != namespace:
         return body
     annotations = body["metadata"].get("annotations", {}) | {CONTROL_PLANE_ANNOTATION: uid}
@@ -135,7 +138,7 @@ def _describe_immutable(context: str, body: dict[str, Any]) -> str:
 
 
 def _describe_difference(observed: dict[str, Any] | None, desired: dict[str, Any]) -> str:
-    """Return a line that names the object, and says that it does not exist or that it differs."""
+    """Return ``KIND NAME does not exist`` if ``observed`` is None, and otherwise ``KIND NAME differs``."""
     name = f"{desired['kind']} {desired['metadata']['name']}"
     return f"{name} does not exist" if observed is None else f"{name} differs"
 

@@ -99,9 +99,12 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.inst
 def run(module: Module[OperatorContextsSpec]) -> dict[str, Any]:
     """Update the record of contexts, and then the Secret with the operator's kubeconfig and tokens.
 
-    The record comes first, because only a recorded cluster may create a token. With the state ``pruned``, this instead
-    deletes the marks and credentials of contexts that the operator no longer uses. RETURN describes the result. Raises
-    ModuleError if a context leads to another cluster than recorded, or if a new context does not respond.
+    The record comes first, because only a recorded cluster may create a token. Returns the record as ``contexts``,
+    facts about the ``tokens``, ``secret``, ``kubeconfig_hash`` and ``removed_contexts``. Raises ModuleError if a
+    context leads to another cluster than recorded, or if a new context does not respond.
+
+    With the state ``pruned``, this instead deletes the marks and credentials of contexts that the operator no longer
+    uses, and returns those contexts as ``marks`` and ``credentials``. Pruning and changing the record take the Lease.
     """
     if module.spec.state == "pruned":
         return _change_with_lock(module, delete_removed_contexts)
@@ -109,9 +112,10 @@ def run(module: Module[OperatorContextsSpec]) -> dict[str, Any]:
 
 
 def _change_with_lock(module: Module[OperatorContextsSpec], change: RunFunction) -> dict[str, Any]:
-    """Call ``change`` in check mode, and again for real under the Lease if it would change something.
+    """Call ``change`` as a dry run, and again for real under the Lease if that result says ``changed``.
 
-    Returns the result of the last call. In check mode there is only the first call.
+    ``change`` gets the module, for the dry run a copy in check mode. Returns the result of the last call. If the module
+    itself is in check mode, there is only the first call.
     """
     planned = change(replace(module, check_mode=True))
     if module.check_mode or not planned["changed"]:

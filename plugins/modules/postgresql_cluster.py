@@ -124,9 +124,12 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.post
 def run(module: Module[PostgresqlSpec]) -> dict[str, Any]:
     """Create or restore the PostgreSQL that the options describe, or change it if its Cluster exists.
 
+    Changes are made under the Lease. Returns ``changed``, the ``objects`` that were written, the members that were
+    ``restarted``, and after a restore a ``summary``. Raises ModuleError if the request is refused, or if the database
+    does not work in time.
+
     With the option ``preflight``, this only checks that the database could be created. In check mode, a ``restore``
-    that names neither a backup nor a time only displays the times that can be reached. RETURN describes the result.
-    Raises ModuleError if the request is refused, or if the database does not work in time.
+    that names neither a backup nor a time only displays the times that can be reached.
     """
     spec = module.spec
     control = module.client()

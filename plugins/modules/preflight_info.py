@@ -152,9 +152,10 @@ def run(module: Module[PreflightSpec]) -> dict[str, Any]:
 
 
 def _check_mesh(spec: PreflightSpec, contexts: Contexts, facts: Mapping[str, ContextFacts]) -> list[Finding]:
-    """Return the findings of the clusters that are to form a mesh.
+    """Query the clusters that are to form a mesh, and return the findings about their mesh settings and their Cilium.
 
-    Contexts that did not respond are left out, because other checks report them.
+    ``contexts`` and ``facts`` are by inventory host. A context without a ``uid`` in ``facts`` has not responded, and is
+    not queried again. The list is empty if no context is in a mesh.
     """
     members = list_mesh_contexts(contexts)
     if not members:
@@ -165,9 +166,10 @@ def _check_mesh(spec: PreflightSpec, contexts: Contexts, facts: Mapping[str, Con
 
 
 def _check_former_members(spec: PreflightSpec, facts: Mapping[str, ContextFacts]) -> list[Finding]:
-    """Return the findings about former members in marked contexts.
+    """Return a warning for each marked context in which former members still run under the name of a new Cluster.
 
-    The list is empty after an error of the API, because other checks report missing permissions.
+    The marks come from ``facts``, and the clusters are queried for the Pods. The list is empty after an ApiError,
+    because other checks report missing permissions.
     """
     marks: Mapping[str, Any] = next(
         (context_facts["marks"] for context_facts in facts.values() if "marks" in context_facts), {}
@@ -189,9 +191,10 @@ def _list_new_data_planes(contexts: Sequence[ContextSpec], facts: Mapping[str, M
 
 
 def _select_public_facts(facts: Mapping[str, Any]) -> dict[str, Any]:
-    """Return a copy of the facts of a context or a vantage without the keys in ``_PRIVATE_FACTS``.
+    """Return a copy of the facts of a context or a vantage without those that the report leaves out.
 
-    The report leaves those facts out because they are long, or because the findings contain them.
+    These are the keys in ``_PRIVATE_FACTS``, such as ``kubeconfig``, ``pods``, ``nodes`` and ``problem``. They are
+    long, or the findings contain them.
     """
     return {key: value for key, value in facts.items() if key not in _PRIVATE_FACTS}
 

@@ -81,11 +81,12 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._uninstall
 
 
 def run(module: Module[UninstallSpec]) -> dict[str, Any]:
-    """Delete the databases, and everything else up to the option ``level``, in all clusters that respond.
+    """Delete the databases in the option ``databases``, and all else up to ``level``, in all clusters that respond.
 
-    The file in the option ``record`` remembers what is left for a later run. Returns ``changed``, what was ``deleted``
-    by context, and as ``left`` the hosts that need another run. A cluster that does not respond only causes a warning.
-    Raises ModuleError if the request is refused, or if something cannot be deleted in a cluster that responds.
+    The levels are ``databases``, ``operator``, ``load_balancers``, ``namespaces`` and ``cilium``. The local file in the
+    option ``record`` remembers what is left for a later run. Returns ``changed``, what was ``deleted`` by context, and
+    as ``left`` the hosts that need another run. A cluster that does not respond only causes a warning. Raises
+    ModuleError if the request is refused, or if something cannot be deleted in a cluster that responds.
     """
     spec = module.spec
     path = Path(module.spec.record)

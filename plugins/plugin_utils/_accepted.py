@@ -23,5 +23,5 @@ def parse_ids(value: Any) -> list[str]:
 
 
 def is_once_in_inventory(variables_of_host: Container[str]) -> bool:
-    """Return whether a host's entry in ``hostvars`` has ``kubeblocks_accept_once``, and not from the command line."""
+    """Return whether ``kubeblocks_accept_once`` is among a host's variables, but not from the command line."""
     return ONCE in variables_of_host and ONCE not in load_extra_vars(DataLoader())

@@ -92,7 +92,11 @@ class InProcess(ActionBase):  # type: ignore[misc]
         return dict(returned)
 
     def _make_module(self, arguments: dict[str, Any], task_vars: dict[str, Any]) -> Module[Any]:
-        """Return the call of the module inside this process, or raise AnsibleActionFail for invalid options."""
+        """Validate the options ``arguments``, and return the Module that ``run()`` gets inside this process.
+
+        The Module displays its lines at once, and is repeated after timeouts if the task belongs to ``site``. As a side
+        effect, this worker process will be killed if ansible-playbook is. Raises AnsibleActionFail for invalid options.
+        """
         _end_with_playbook()
         validated = ArgumentSpecValidator(make_argument_spec(self.SPEC)).validate(arguments)
         if validated.error_messages:
@@ -104,11 +108,12 @@ class InProcess(ActionBase):  # type: ignore[misc]
         return module
 
     def _read_inventory(self, task_vars: dict[str, Any], entry: Mapping[str, Any]) -> dict[str, Any]:
-        """Return the module's options that the task does not set, and for which the inventory has a value.
+        """Map each option that the task does not set to the value that the inventory has for it, if any.
 
-        The result maps the name of each option to its value. Besides the options that have a variable, it can have
-        ``context`` and ``kubeconfig`` of the host, ``accept`` and ``contexts``. The last is left out if the task names
-        a context that the inventory does not have. Raises AnsibleActionFail for a mistake in the accepted ids.
+        ``entry`` is the inventory's entry of one database, or empty. Its values win over the variables. Besides the
+        options that have a variable, the result can have ``context`` and ``kubeconfig`` of the host, ``accept`` and
+        ``contexts``. The last is left out if the task names a context that the inventory does not have. Raises
+        AnsibleActionFail for a mistake in the accepted ids.
 
         The name of a database never comes from a variable: a task that restores or deletes must say which it means.
         """
@@ -184,9 +189,11 @@ class ForEachDatabase(InProcess):
     """
 
     def _run_task(self, task_vars: dict[str, Any]) -> dict[str, Any]:
-        """Run the module for each entry, also after a failure, and return the joined results.
+        """Run the module for each database in the option ``entries``, also after a failure, and join the results.
 
-        The result has the names of the databases in ``finished`` and ``unfinished``, as ``namespace/name``.
+        The databases are read side by side, and those that need a change are then run one after the other. The result
+        has their names in ``finished`` and ``unfinished``, as ``namespace/name``. Without ``entries``, the module
+        simply runs once. Raises AnsibleActionFail for ``entries`` in an async task.
         """
         entries = self._task.args.get("entries")
         if entries is None:
@@ -224,7 +231,12 @@ class ForEachDatabase(InProcess):
             return {"changed": False, "failed": True, "msg": f"{key}: {problem.message}"}
 
     def _make_arguments(self, entry: Mapping[str, Any], task_vars: dict[str, Any]) -> dict[str, Any]:
-        """Return all options of the module for the database of one entry."""
+        """Return the options for one database: those of the task without ``entries``, and those of the inventory.
+
+        ``entry`` is the database's entry from the filter ``databases``. It gives ``namespace``, ``name`` and ``etcd``,
+        and its settings win over the variables. A ``credentials_secret`` gets the namespace of the etcd, or of the
+        coordinator.
+        """
         arguments = {**self._task.args, **self._read_inventory(task_vars, entry)}
         del arguments["entries"]
         arguments |= {name: entry[name] for name in ("namespace", "name", "etcd") if name in entry}
@@ -235,14 +247,19 @@ class ForEachDatabase(InProcess):
 
 
 def _describe_outcome(result: Mapping[str, Any]) -> str:
-    """Return a few words that say how the work on one database has ended."""
+    """Return ``changed``, ``nothing to change`` or a text that begins with ``failed``, for one database's result."""
     if result.get("failed"):
         return "failed. The error follows when all databases have had their turn"
     return "changed" if result["changed"] else "nothing to change"
 
 
 def _join_databases(results: Mapping[str, dict[str, Any]]) -> dict[str, Any]:
-    """Return one result for the results of several databases by ``namespace/name``. It fails if one has failed."""
+    """Merge the results of several databases, which are by ``namespace/name``, into the result of the task.
+
+    It lists the databases that have failed as ``unfinished``, and the others as ``finished``. It is ``changed`` if any
+    is, and has all diffs and warnings. If any has failed, it fails with all their messages, and its other keys come
+    from the failed results alone. For those keys, the last result wins.
+    """
     failures = {key: result for key, result in results.items() if result.get("failed")}
     joined = join_results(*(failures or results).values())
     joined["changed"] = any(result["changed"] for result in results.values())

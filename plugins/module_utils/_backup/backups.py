@@ -81,9 +81,10 @@ class BackupStore(Protocol):
 
 
 def open_store(spec: StoreSpec) -> BackupStore:
-    """Return the bucket that a module's option ``s3`` names, or else the folder in its option ``folder``.
+    """Return a ``Bucket`` if a module's option ``s3`` is set, and otherwise a ``Folder`` for its option ``folder``.
 
-    Raises ModuleError if the options cannot be used.
+    A bucket uses that folder for its temporary files. Nothing is read or created yet. Raises ModuleError if ``s3`` is
+    wrong or boto3 is missing.
     """
     folder = Folder(spec.folder or "")
     return Bucket(spec.s3, folder) if spec.s3 else folder
@@ -92,8 +93,8 @@ def open_store(spec: StoreSpec) -> BackupStore:
 def list_backups(store: BackupStore, database: str) -> tuple[list[Backup], dict[str, int]]:
     """Read the manifests of a database's backups, including the backups that are not complete.
 
-    ``database`` is the result of ``make_database_key``. Returns the backups, the oldest first, and the size in bytes of
-    each file in that place, by its name. Manifests that are invalid, or that this collection did not write, are skipped
+    ``database`` is ``namespace_name_component``. Returns the backups, the oldest first, and the size in bytes of each
+    file in that place, by its name. Manifests that are invalid, or that this collection did not write, are skipped
     without an error. Raises ModuleError.
     """
     sizes = store.list_sizes()
@@ -104,8 +105,9 @@ def list_backups(store: BackupStore, database: str) -> tuple[list[Backup], dict[
 def find_backup(store: BackupStore, name: str, database: str) -> Backup:
     """Return the complete backup with this name, or the latest one of ``database`` if the name is ``latest``.
 
-    A backup that is named may belong to another database. Raises ModuleError if the backup does not exist or is
-    damaged, or if the latest backup may not be the one that a person expects.
+    ``database`` is ``namespace_name_component``, and only counts for ``latest``. Backups whose snapshot is missing or
+    has the wrong size are skipped. Raises ModuleError if none is found. ``latest`` is also refused if an older backup
+    has a higher revision, or if two etcds have saved backups under this name at the same time.
     """
     owner = database if name == LATEST else name.rsplit("_", 2)[0]
     backups, sizes = list_backups(store, owner)

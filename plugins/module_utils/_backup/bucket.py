@@ -112,7 +112,10 @@ class Bucket:
 
     @contextmanager
     def _reported(self, verb: str) -> Iterator[None]:
-        """Turn the errors of boto3 in a ``with`` block into ModuleError. Their text has no credentials."""
+        """Turn the errors of boto3 in a ``with`` block into a ModuleError that says "cannot VERB s3://bucket/prefix".
+
+        ``verb`` is a text such as "read from". The message has no credentials.
+        """
         try:
             yield
         except (Boto3Error, BotoCoreError, ClientError, RetriesExceededError) as problem:

@@ -39,7 +39,7 @@ _SEPARATOR = "\f"  # separates their outputs; JSON never contains it
 
 
 def get_mesh_members(contexts: Contexts, control_plane: Client, namespace: str) -> tuple[list[MeshMember], list[str]]:
-    """Return the clusters of the mesh that are available, and the host names of those that are marked.
+    """Return a MeshMember for each unmarked cluster of the mesh, and the host names of the marked ones.
 
     ``contexts`` is keyed by the name of the host. The marks are read from the operator's ``namespace`` in the control
     plane. Raises ApiError.
@@ -88,7 +88,11 @@ def read_mesh_state(client: Client, namespace: str, timeout: float, pod_timeout:
 def _query_pods(
     pods: Sequence[Mapping[str, Any]], read: Callable[[Mapping[str, Any]], PodState], timeout: float
 ) -> list[PodState]:
-    """Call ``read`` for all Pods at once, and return their states in order, with a ``problem`` for each failure."""
+    """Call ``read`` for all Pods at once, and return their states in order, with a ``problem`` for each failure.
+
+    ``timeout`` is the seconds for all Pods together. A Pod whose ``read`` fails or is too slow gets an empty state with
+    the reason.
+    """
     answers, problems = query_all(range(len(pods)), lambda number: read(pods[number]), timeout)
     failed = {number: _make_empty_state(pods[number], get_reason(problem)) for number, problem in problems.items()}
     return [{**answers, **failed}[number] for number in range(len(pods))]
@@ -100,7 +104,7 @@ def _select_pods(pods: Sequence[dict[str, Any]], lost_nodes: Sequence[str]) -> l
 
 
 def _read_configured_peers(client: Client, namespace: str) -> list[str]:
-    """Return the names that are in both lists of peers: that of the agents and that of kvstoremesh."""
+    """Read the Secrets with the peers of the agents and of kvstoremesh, and return the keys that both have, sorted."""
     configured = [set(read_secret(client, namespace, name)) for name in PEER_SECRETS]
     return sorted(set.intersection(*configured))
 
@@ -181,9 +185,9 @@ def _diagnose_peer(client: Client, pod: Mapping[str, Any], peer: str, timeout: f
 
 
 def _make_empty_state(pod: Mapping[str, Any], problem: str = "") -> PodState:
-    """Return the state of a Pod without any answers, with this problem or else with the problem that it is not Ready.
+    """Return a PodState that has only the Pod's name and a ``problem``, and no peers, nodes or probes.
 
-    The problem stays empty for a Pod that is Ready and has not been queried yet.
+    Without a given ``problem``, it says that the Pod is not Ready, or stays "" for a Pod that is Ready.
     """
     if not problem and not is_ready(pod):
         problem = f"it is {pod['status'].get('phase', 'unknown')} and not Ready"
@@ -192,7 +196,7 @@ def _make_empty_state(pod: Mapping[str, Any], problem: str = "") -> PodState:
 
 
 def _run_agent_commands(client: Client, pod: Mapping[str, Any], timeout: float) -> list[Any]:
-    """Run ``_COMMANDS`` in the Pod of an agent, and return a list with the parsed JSON output of each.
+    """Run Cilium's commands in an agent's Pod, and return a list of its status, nodes, ipcache and health, parsed.
 
     ``timeout`` is the seconds for each command. The commands share one exec, because each exec starts half a dozen
     processes on the node. Raises ApiError if the exec fails, or if an output is not JSON.
@@ -225,9 +229,10 @@ def run_json_command(
 def _parse_command_output(
     client: Client, pod: Mapping[str, Any], container: str, command: Sequence[str], text: str, ending: str
 ) -> Any:
-    """Parse the JSON at the start of an output, which may be followed by warnings.
+    """Parse and return the JSON at the start of ``text``, a command's output, which may be followed by warnings.
 
-    Raises ApiError with ``ending`` as the reason if there is no JSON.
+    Raises ApiError with ``ending`` as the reason if there is no JSON. Nothing is run: the other arguments only say in
+    that error where the output came from.
     """
     try:
         return json.JSONDecoder().raw_decode(text.lstrip())[0]

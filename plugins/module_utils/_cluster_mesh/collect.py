@@ -96,15 +96,20 @@ def read_cilium(client: Client) -> dict[str, Any] | None:
 
 
 def get_configured_peers(values: Mapping[str, Any]) -> list[Mapping[str, Any]]:
-    """Return the entries of the other clusters of the mesh from the Helm values of Cilium."""
+    """Return the entries of the other clusters of the mesh from the Helm values of Cilium.
+
+    That is the list ``clustermesh.config.clusters``, or an empty one. An entry has ``name``, ``port``, and ``ips`` or
+    ``address``.
+    """
     listed = ((values.get("clustermesh") or {}).get("config") or {}).get("clusters") or []
     return [entry for entry in listed if isinstance(entry, Mapping)]
 
 
 def _read_ca(client: Client, *, has_key: bool) -> dict[str, Any] | None:
-    """Read Cilium's CA and return the result of ``check_ca``, or None if the cluster has no such CA.
+    """Read and check the CA in the Secret ``cilium-ca``, or return None if the cluster has no such Secret.
 
-    A missing private key is only a problem with ``has_key``.
+    The keys are ``problem`` ("" if the CA is usable), ``fingerprint`` and ``left`` (seconds until it expires). A
+    missing private key is only a problem with ``has_key``.
     """
     files = read_secret(client, NAMESPACE, CA_SECRET)
     if not files:
@@ -134,8 +139,9 @@ def list_mesh_contexts(contexts: ContextEntries) -> list[str]:
 def query_clusters(contexts: Contexts, names: Sequence[str], deadline: float) -> ClusterFacts:
     """Read the facts for the mesh from these clusters at once, and return them by host name.
 
-    A cluster that fails, or takes more than ``deadline`` seconds, has only a ``problem``. Raises ModuleError if the
-    Python package cryptography is missing.
+    The facts are those of ``read_cluster_facts``, about nodes, networks, Cilium and its CA. A cluster that fails, or
+    takes more than ``deadline`` seconds, has only a ``problem``. Raises ModuleError if the Python package cryptography
+    is missing.
     """
     if names:
         require_cryptography()
@@ -160,7 +166,7 @@ def check_mesh(contexts: ContextEntries, clusters: ClusterFacts, certificates: s
 
 
 def select_answered(clusters: ClusterFacts) -> ClusterFacts:
-    """Return the facts of only those clusters that could be queried."""
+    """Return the facts of only those clusters that could be queried, and so have no key ``problem``."""
     return {name: entry for name, entry in clusters.items() if "problem" not in entry}
 
 
@@ -183,7 +189,8 @@ def _check_clusters(
     """Return the findings that need facts from the clusters: about networks, nodes, an existing Cilium and CAs.
 
     A cluster that has lost its ID in the mesh while it is still a peer gets a finding too. Only the clusters in
-    ``answered`` are examined, and an existing Cilium only where this collection manages Cilium.
+    ``answered`` are examined, and an existing Cilium only where this collection manages Cilium. If ``certificates`` is
+    ``certgen``, the CA must outlast the certificates that certgen signs, and otherwise only be unexpired.
     """
     clusters = {name: {**entry, "pools": contexts[name].pools or []} for name, entry in answered.items()}
     findings = check_networks(configs.values(), clusters) + check_nodes(configs.values(), clusters)
@@ -217,12 +224,12 @@ def _check_dropped_clusters(configs: Mapping[str, MeshConfig], answered: Cluster
 
 
 def is_managed(context: ContextSpec) -> bool:
-    """Return whether this collection installs Cilium in a context, which it does unless ``manage`` is false."""
+    """Return whether this collection installs Cilium in a context, which it does unless ``mesh.manage`` is False."""
     return (context.mesh or {}).get("manage") is not False
 
 
 def _check_unreachable(clusters: ClusterFacts) -> list[Finding]:
-    """Return a finding that nobody may accept for each cluster that could not be queried."""
+    """Return a finding that nobody may accept for each cluster whose facts have a ``problem`` from a failed query."""
     return [
         Finding(
             "mesh.unreachable",

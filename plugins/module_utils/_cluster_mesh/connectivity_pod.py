@@ -104,11 +104,13 @@ def serve(name: str, host: str = "", port: int = PORT) -> tuple[StreamServer, Da
 def make_questions(source: str, peers: dict[str, str], service: str) -> list[Question]:
     """Return the tests that the Pod in the cluster ``source`` runs against the other clusters.
 
-    Each other cluster gets the same checks, and the last question is for the Service of all Pods. The questions start
-    with the next cluster in alphabetical order, so that no two clusters query the same one at once.
+    Each is a dictionary with ``check``, ``target``, ``host``, ``port`` and ``expected``. Every other cluster gets the
+    checks ``dns``, ``pod``, ``service``, ``packet``, ``round_trip`` and ``throughput``, and a last one, ``global``, is
+    for the Service of all Pods. They start with the next cluster in alphabetical order, so that no two clusters query
+    the same one at once.
 
     ``peers`` maps each cluster, including ``source``, to the address of its Pod. ``service`` is the name of the
-    Services, with ``{}`` for the part that differs.
+    Services, with ``{}`` for ``of-<cluster>`` or ``all``.
     """
     names = sorted(peers)
     first = names.index(source)
@@ -129,8 +131,9 @@ def make_questions(source: str, peers: dict[str, str], service: str) -> list[Que
 def run_questions(questions: Sequence[Question], retry_seconds: float = RETRY_SECONDS) -> list[dict[str, Any]]:
     """Run these tests one after the other, and return their answers in the same order.
 
-    A failed test is retried as described at RETRY_SECONDS. If the Pod of a cluster cannot be reached, the tests that
-    need a connection to it are skipped, and count as failed.
+    An answer has ``ok``, ``value`` and ``reason``. A failed test is retried until ``retry_seconds`` after the start of
+    all tests, or for half that time if that is later, but never after six times ``retry_seconds``. If the Pod of a
+    cluster cannot be reached, its tests of packet size, round trip and throughput are skipped, and count as failed.
     """
     began = time.monotonic()
     answers = list[dict[str, Any]]()
@@ -152,7 +155,10 @@ def run_questions(questions: Sequence[Question], retry_seconds: float = RETRY_SE
 
 
 def _run_question(question: Question) -> dict[str, Any]:
-    """Run one test once, and return ``ok``, ``value`` and ``reason``, also if the network fails."""
+    """Run the test that a question names as ``check`` once, and return ``ok``, ``value`` and ``reason``.
+
+    A timeout or another network error is not raised, and gives ``ok`` False with the reason.
+    """
     ok = False
     value = None
     reason = ""

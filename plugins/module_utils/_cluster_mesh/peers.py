@@ -27,16 +27,14 @@ def find_disconnected(
 ) -> tuple[list[str], list[str]]:
     """Return the clusters to disconnect from the mesh, and the dead ones that have returned but are still marked.
 
-    Both lists have host names from ``members``, the clusters of the mesh. ``namespace`` is the operator's. The contexts
-    in ``assume_dead`` are treated as marked and dead. Raises ApiError if the control plane cannot be read.
+    Both lists have host names from ``members``, the clusters of the mesh. ``namespace`` is the operator's. Raises
+    ApiError if the control plane cannot be read.
 
-    If only the API server of a marked cluster was down, its database members still vote and need the network, so the
-    cluster stays connected. A dead cluster only counts as returned if it responds now and is the one that was marked.
-    Its database members must then catch up before the mark can be removed.
+    A cluster is dead if it was marked with the verdict DEAD, is marked and has members that a restore gave up, or is in
+    ``assume_dead``. One whose API server alone was down stays connected, because its members still vote.
 
-    A marked cluster with members that were given up in a restore counts as dead too, because a person has confirmed
-    that. When it returns, it stays disconnected while such a member has a Pod with old data, or clients would reach two
-    etcds. Without a Pod the member responds to nobody, and the operator only creates a Pod after the mark is removed.
+    A dead cluster is in the second list, and not in the first, if it responds now, is the one that was marked, and has
+    no Pod of a member that was given up. Through such a Pod, clients would reach a second etcd with old data.
     """
     marks = read_marks(control_plane, namespace)
     restores = read_restores(control_plane, namespace)

@@ -114,8 +114,8 @@ def _select_files(module: Module[EndpointsSpec], control: Client, cluster: dict[
 def _may_have_clients(module: Module[EndpointsSpec], control: Client, key: str) -> bool:
     """Return whether a client certificate may be written for the etcd ``key``, and warn if it may not.
 
-    Each client of a coordinator controls the databases that use it. So a coordinator only gets a client certificate if
-    the risk ``tls.client`` is accepted for it.
+    It may if no database uses this etcd as its coordinator, or if ``tls.client=<key>`` is accepted. Each client of a
+    coordinator controls the databases that use it. ``key`` is ``namespace/name``.
     """
     names = ["{namespace}/{name}".format(**each["metadata"]) for each in list_dependents(control, key)]
     if not names or f"tls.client={key}" in module.spec.accept:

@@ -101,7 +101,8 @@ def _probe_from_cluster(
 
     Returns the method, the reason why nothing was measured or "", and the milliseconds by ``host:port``, which are
     empty if there is such a reason. The method is ``member`` or ``probe``, or ``not_checked`` if no Pod may be created,
-    or ``no_answer`` if the query has failed.
+    or ``no_answer`` if the query has failed. ``cluster`` is what was read from this context before. ``record`` is the
+    record of contexts, because only the recorded cluster may get a Pod.
     """
     spec = module.spec
     running = [sample["pod"] for sample in cluster.get("samples", []) if not sample["error"]]
@@ -122,7 +123,8 @@ def _find_reason_for_no_pod(
 ) -> str:
     """Return why no probe Pod may be created in a cluster, or "" if it may be created.
 
-    A Pod is only created on request, not in check mode, and only in the cluster that was recorded for this context.
+    A Pod needs the option ``in_cluster`` to be ``always``, and no check mode. The ``uid`` in ``cluster``, which was
+    read from the context, must also equal that in ``recorded``, its entry in the record of contexts.
     """
     if module.spec.in_cluster != "always":
         return "it has no running member, and creating Pods is disabled"
@@ -199,7 +201,8 @@ def _probe_from_pod(client: Client, probe: ProbePod, targets: Sequence[Target], 
     """Create a temporary Pod in a cluster, and return the times in which that Pod connects to the targets.
 
     The result maps each ``host:port`` to the median in milliseconds, or to None if the target was not reached.
-    ``timeout`` is in seconds. Raises ProbeError or ApiError.
+    ``timeout`` is in seconds. Raises ProbeError or ApiError. ``probe`` describes the Pod, whose command and environment
+    are replaced.
     """
     pod = replace(probe, command=["bash", "-c", CONNECT_COMMAND], environment=_make_environment(targets))
     return _parse_times(run_probe(client, pod, timeout), targets)
@@ -222,7 +225,11 @@ def _probe_from_member(
 
 
 def _make_environment(targets: Sequence[Target]) -> dict[str, str]:
-    """Return the environment variables that give the connection script its targets, named by their positions."""
+    """Return the environment variables that give the connection script its targets, named by their positions.
+
+    Each target has ``host`` and ``port``, and its name is ``0``, ``1`` and so on. The script connects three times to
+    each.
+    """
     addresses = {str(number): (str(target["host"]), int(target["port"])) for number, target in enumerate(targets)}
     return make_connect_environment(addresses, tries=_ATTEMPTS, limit=1)
 
@@ -237,7 +244,10 @@ def _parse_times(output: str, targets: Sequence[Target]) -> Times:
 
 
 def get_probe_reason(problem: Exception) -> str:
-    """Return the reason why a vantage gave no result, from the exception that its query raised."""
+    """Return the reason why a vantage gave no result, from the exception that its query raised.
+
+    That is the exception's attribute ``reason`` if it has one and is no ProbeError, and otherwise its text.
+    """
     return str(problem) if isinstance(problem, ProbeError) else getattr(problem, "reason", str(problem))
 
 

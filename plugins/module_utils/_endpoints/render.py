@@ -23,9 +23,9 @@ def render_formats(
 ) -> dict[str, str]:
     """Return the configuration for clients in each format of the option ``render``, as text by format.
 
-    No file is written. ``unanswered`` names the contexts that did not respond and are not marked. Raises ModuleError,
-    with ``result`` attached, if an option is invalid, if the configuration would lead nowhere, or if addresses are
-    unknown. Clients then keep the files that they have.
+    A format is for example ``env`` or ``haproxy``. No file is written. Raises ModuleError, with the module's ``result``
+    attached, if an option is invalid, if none of the ``endpoints`` was reached, or if ``unanswered`` names an unmarked
+    context that did not respond. Without the option ``render``, the result is empty and nothing is checked.
     """
     if not spec.render:
         return {}
@@ -44,14 +44,18 @@ def render_formats(
 def make_render_settings(spec: EndpointsSpec) -> RenderSettings:
     """Return the settings for rendering client files, from the module's options.
 
-    The directory is made absolute.
+    They are the database's name and namespace, ``bind``, and the directory, which is made absolute unless it is "".
     """
     folder = str(Path(spec.directory).absolute()) if spec.directory else ""
     return RenderSettings(spec.name, spec.namespace, spec.bind, folder)
 
 
 def _find_render_problem(spec: EndpointsSpec, endpoints: Sequence[Mapping[str, Any]], unanswered: Sequence[str]) -> str:
-    """Return why the endpoints cannot be rendered and what to do about it, or "" if they can be rendered."""
+    """Return why the endpoints cannot be rendered and what to do about it, or "" if they can be rendered.
+
+    The first of these problems is named: the option ``vantage`` is unknown, ``bind`` has no port, ``unanswered`` names
+    contexts that did not respond, there are no endpoints, or none was ``reached``.
+    """
     vantages = [rules.HOST, *(context.context for context in spec.contexts)]
     if spec.vantage and spec.vantage not in vantages:
         return f"vantage {spec.vantage!r} does not exist. Use one of {', '.join(vantages)}."

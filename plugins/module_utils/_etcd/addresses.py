@@ -57,7 +57,11 @@ def update_peer_urls(module: Module[DatabaseSpec]) -> dict[str, Any] | None:
 
 
 def _find_new_url(etcd: RunningEtcd, member: ListedMember) -> str:
-    """Return a member's new peer URL, or "" if the listed URL is right or the member's address is unknown."""
+    """Return a member's new peer URL, such as ``https://10.0.0.5:2380``, if its load balancer has another address.
+
+    The addresses are read from the member's peer Service. The result is "" if a listed URL has one of them, or if the
+    address or the listed URL is unknown.
+    """
     name = member["name"]
     database = etcd.database
     client = etcd.clients.get(database.get_context(name)) if name in database.pods else None
@@ -71,15 +75,14 @@ def _find_new_url(etcd: RunningEtcd, member: ListedMember) -> str:
 
 
 def _move_member(etcd: RunningEtcd, member: ListedMember, url: str) -> None:
-    """Set a member's peer URL in the member list to ``url``, after a restart of the member if the quorum allows that.
+    """Restart a member, set its peer URL in the member list to ``url``, and wait until it serves reads.
 
-    A member sends its messages through connections that the others have opened to its old address. etcd keeps these
-    connections after a change of the URL. Once that address is unreachable, the member serves no request until TCP
-    gives up, which has taken three to five minutes. The restart ends these connections. It comes first, so that a run
-    that was killed repeats it.
+    If the others have no quorum without the member, this warns and only changes the URL. Raises ApiError, and
+    ModuleError if no member works or the member does not come back.
 
-    After a restart, this waits until the member serves reads. If the others have no quorum without the member, it warns
-    and only changes the URL. Raises ApiError, and ModuleError if no member works or the member does not come back.
+    The restart ends the connections that the others have opened to the old address. etcd would keep them, and once that
+    address is unreachable, the member would serve no request until TCP gives up, which has taken three to five minutes.
+    The restart comes first, so that a run that was killed repeats it.
     """
     name = member["name"]
     timeout = etcd.module.spec.wait_timeout

@@ -151,7 +151,10 @@ def _require_creatable(spec: EtcdSpec, client: Client, desired: dict[str, Any], 
 
 
 def _require_definition(module: Module[EtcdSpec]) -> None:
-    """Wait for the ComponentDefinition, and raise ModuleError if the requested version is not offered."""
+    """Wait until a ComponentDefinition whose name begins with the option ``definition`` is Available.
+
+    Raises ModuleError after ``wait_timeout``, or if KubeBlocks does not offer the option ``version`` for it.
+    """
     spec = module.spec
     client = module.client()
     wait_for_definition(module, client, spec.definition, spec.wait_timeout)
@@ -160,7 +163,11 @@ def _require_definition(module: Module[EtcdSpec]) -> None:
 
 
 def _choose_clouds(module: Module[EtcdSpec], observed: Mapping[str, Any] | None) -> list[str]:
-    """Return the clouds whose annotations the members' load balancers get, and warn about those left out."""
+    """Return those of the option ``peer_clouds`` whose annotations the members' load balancers get.
+
+    A new etcd, for which ``observed`` is None, gets all of them. An existing Cluster keeps only the clouds whose
+    annotations it already has. If it has load balancers, this warns about the annotations that are left out.
+    """
     spec = module.spec
     clouds = select_clouds(observed, spec.peer_clouds)
     others = [each for each in spec.peer_clouds if each not in clouds and CLOUDS[each][spec.peer_scope]]
@@ -171,10 +178,11 @@ def _choose_clouds(module: Module[EtcdSpec], observed: Mapping[str, Any] | None)
 
 
 def _require_protection(module: Module[DeclaredSpec], observed: Mapping[str, Any]) -> None:
-    """Raise ModuleError if the Cluster is being deleted, or would lose its protection without consent.
+    """Raise ModuleError if the Cluster ``observed`` is being deleted, or would lose the policy DoNotTerminate.
 
-    If only the protection holds back a deletion, and its loss is accepted, the new termination policy is written before
-    the error is raised, except in check mode. The operator then deletes the database.
+    The loss is allowed if the risk ``cluster.unprotected`` is accepted. If only that policy holds back a deletion, the
+    option ``termination_policy`` is then written before the error is raised, except in check mode. The operator then
+    deletes the database.
     """
     finish_deletion(module, observed)
     findings = check_protection(observed, module.spec.termination_policy)
@@ -185,7 +193,8 @@ def _require_protection(module: Module[DeclaredSpec], observed: Mapping[str, Any
 def _require_growing_volumes(spec: EtcdSpec, observed: Mapping[str, Any]) -> None:
     """Raise ModuleError if a volume would have to grow, and its StorageClass does not allow that.
 
-    If the operator cannot enlarge a volume, it tries again for ever, and does nothing else for this database.
+    The claim of each member of the Cluster ``observed`` is read, and compared with the option ``storage``. If the
+    operator cannot enlarge a volume, it tries again for ever, and does nothing else for this database.
     """
     database = parse_database(observed, "etcd")
     size = parse_size(spec.storage)
@@ -249,7 +258,11 @@ def _choose_placement(spec: EtcdSpec, data_planes: list[str], observed: Mapping[
 
 
 def _require_safe_exposure(spec: EtcdSpec) -> None:
-    """Raise ModuleError if the members would get load balancers with settings that are not safe."""
+    """Raise ModuleError if the members would get load balancers with settings that are not safe.
+
+    That is so if all members would share one address, if the cloud VKE lacks a subnet, or if etcd would be on the
+    internet without TLS and that risk is not accepted. An etcd in a mesh always passes.
+    """
     if spec.peer_exposure != LOAD_BALANCER:
         return
     settings = (spec.peer_clouds, spec.peer_scope, spec.peer_annotations or {})

@@ -98,10 +98,10 @@ class ConfiguredEtcd(RunningEtcd):
         return query_all(self.database.pods, lambda name: read_sizes(self.get_pod(name)), 2 * _SECONDS)[0]
 
     def list_outdated(self, used: Mapping[str, Mapping[str, str]], settings: Mapping[str, str]) -> list[str]:
-        """List the Pods of the members that were started with other settings, with the leader last.
+        """List the Pods of the members that were started with other values than ``settings``, with the leader last.
 
-        ``used`` has the settings of each member, from ``read_members``. The list is empty if a restart would stop
-        writes. Raises ModuleError if a cluster does not respond.
+        ``used`` has, by Pod, the settings with which each member was started. The list is empty with fewer than three
+        members, because a restart would stop writes. Raises ModuleError if a cluster does not respond.
         """
         outdated = [pod for pod, its in used.items() if its != settings]
         if not outdated or self.would_stop_writes():
@@ -145,12 +145,12 @@ class ConfiguredEtcd(RunningEtcd):
         return self.read_common_settings() if is_interrupted else {}
 
     def restart(self, settings: Mapping[str, str], timeout: float) -> list[str]:
-        """Restart the members that run with other settings, one after the other, and return their Pods.
+        """Restart the members that run with other values than ``settings``, one at a time, and return their Pods.
 
-        Before each restart, it waits until the Pod has the new file and all members work. ``timeout`` is the seconds
-        for each wait. Nothing is restarted if that would stop writes. Members that already run with ``settings`` are
-        skipped, and the leader is the last. Call ``write`` first. Raises ApiError, and ModuleError if a member does not
-        come back.
+        Call ``write`` first. Before each restart, this waits until the Pod has the new etcd.conf and all members work.
+        The leader is the last. ``timeout`` is the seconds for each wait. With fewer than three members, it only
+        displays that none is restarted, because writes would stop. Raises ApiError, and ModuleError if a member does
+        not come back.
         """
         if self.would_stop_writes():
             self.module.display(
@@ -169,9 +169,10 @@ class ConfiguredEtcd(RunningEtcd):
         return restarted
 
     def read_common_settings(self) -> dict[str, str]:
-        """Return the settings that most data planes have, without the temporary value of an update.
+        """Read etcd.conf from the ConfigMap in each data plane, and return the settings that most of them have.
 
-        Raises ModuleError if there is no majority, because the result will be written to all data planes.
+        The temporary ``snapshot-count: 1`` of an update counts as the default. Raises ModuleError if there is no
+        majority, because the result will be written to all data planes.
         """
         versions = list_versions({context: repair_snapshots(each) for context, each in self._read_copies().items()})
         common = versions[0] if len(versions) == 1 else choose_version(versions, len(self.clients), ())
@@ -229,13 +230,14 @@ class ConfiguredEtcd(RunningEtcd):
 def apply_settings(module: Module[EtcdSpec]) -> dict[str, Any]:
     """Give the etcd of the module's options the requested settings, and timeouts that fit its round trips.
 
-    Returns ``changed``, ``settings``, ``round_trip`` in milliseconds, and the ``restarted`` Pods. Nothing is changed if
-    the etcd does not exist yet, or has members in a cluster that is marked or not in the inventory. If it has no
-    configuration of its own, only the temporary value of a killed update is removed. Raises ApiError, and ModuleError
-    if etcd would not work with the requested settings, or a member does not come back.
+    This writes etcd.conf, and restarts the members that run with other settings, one at a time and under the Lease.
+    Returns ``changed``, ``settings``, ``round_trip`` in milliseconds, and the Pods that were ``restarted``, or would be
+    in check mode. Raises ApiError, and ModuleError if etcd would not work with the settings, or a member does not come
+    back.
 
-    The members that run with other settings are restarted one at a time, under the Lease. ``settings`` is empty if the
-    etcd was left alone for one of these reasons. In check mode, ``restarted`` has the Pods that would be restarted.
+    The etcd is left alone, and ``settings`` is empty, if it does not exist yet, has members in a cluster that is marked
+    or not in the inventory, or has no configuration of its own. In the last case, the ``snapshot-count: 1`` of a killed
+    update is still removed.
     """
     etcd, obstacle = find_etcd(module, ConfiguredEtcd)
     source = etcd.read_source() if etcd else ""

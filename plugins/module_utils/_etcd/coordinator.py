@@ -51,7 +51,8 @@ class EtcdCoordinator(Coordinator):
     def add_user(self, admin: Credentials | None, user: Credentials, prefix: str) -> None:
         """Create a user and a role of the same name that may read and write the keys with this prefix.
 
-        An existing user of that name is deleted first.
+        ``admin`` is the user as whom etcdctl runs, or None if etcd has no authentication. An existing user with the
+        name of ``user`` is deleted first. Raises ModuleError if it succeeds in no member.
         """
         name = shlex.quote(user.name)
         commands = [
@@ -65,21 +66,30 @@ class EtcdCoordinator(Coordinator):
         self._run(admin, f"add user {user.name}", " && ".join(commands), f"{user.password}\n")
 
     def set_password(self, admin: Credentials | None, user: Credentials) -> None:
-        """Give an existing user of etcd the password in ``user``, in one step."""
+        """Give an existing user of etcd the password in ``user``, in one step.
+
+        ``admin`` is the user as whom etcdctl runs, or None if etcd has no authentication. Raises ModuleError if it
+        succeeds in no member.
+        """
         name = shlex.quote(user.name)
         command = f'read -r password && echo "$password" | ask_etcd 5 user passwd {name} --interactive=false'
         self._run(admin, f"change the password of user {user.name}", command, f"{user.password}\n")
 
     def delete_user(self, admin: Credentials | None, name: str, prefix: str) -> None:
-        """Delete a user, the role of the same name, and all keys with this prefix, as far as they exist."""
+        """Delete a user, the role of the same name, and all keys with this prefix, as far as they exist.
+
+        ``admin`` is the user as whom etcdctl runs, or None if etcd has no authentication. Raises ModuleError if it
+        succeeds in no member.
+        """
         commands = [f"tolerate 'not found' {kind} delete {shlex.quote(name)}" for kind in ("user", "role")]
         self._run(admin, f"delete {prefix}", " && ".join([*commands, f"ask_etcd 5 del --prefix {shlex.quote(prefix)}"]))
 
     def _run(self, user: Credentials | None, purpose: str, command: str, stdin: str = "") -> str:
-        """Run a Bash command as ``user`` in one member after the other, and return the first successful output.
+        """Try a Bash command in one member's Pod after the other until it succeeds, and return that output.
 
-        Members in marked clusters are skipped. ``purpose`` names the command in the ModuleError that is raised if it
-        succeeds in no member.
+        ``command`` can call the functions ``ask_etcd`` and ``tolerate``, which run etcdctl as the etcd user ``user``.
+        Members in marked clusters are skipped. ``purpose``, such as "add user x", names the command in the ModuleError
+        that is raised if it succeeds in no member.
         """
         found = find_member_pods(self.clients, self.database, self.marked, user)
         reasons = dict(found.problems)

@@ -48,12 +48,12 @@ _SECONDS = 30.0
 def prepare_return(
     module: Module, control: Client, clients: Mapping[str, Client], returning: Collection[str] = ()
 ) -> list[str]:
-    """Set the old data of given-up members aside before their clusters return, and list these members.
+    """Rename the old data of the members that a restore has given up, and keep their etcd from starting.
 
-    This is called before the mesh is connected, and again before the marks of the contexts ``returning`` are removed.
-    Raises ModuleError if an interrupted restore has to be finished first. Each member is listed as
-    ``context namespace/pod``. ModuleError is also raised if a member in a ``returning`` context may still start with
-    old data.
+    This holds the Lease, and returns ``context namespace/pod`` of each such member. It is called before the mesh is
+    connected, and again before the marks of the contexts ``returning`` are removed. Raises ModuleError if an
+    interrupted restore has to be finished first, or if a member in a ``returning`` context may still start with old
+    data.
     """
     require_finished_restores(module, control, clients)
     return set_old_data_aside(module, control, clients, returning=returning)
@@ -62,18 +62,20 @@ def prepare_return(
 def finish_return(module: Module, control: Client, clients: Mapping[str, Client]) -> bool:
     """Correct the role labels of all etcds after the lost members have returned, and return whether any was wrong.
 
-    Raises ModuleError if an interrupted restore is left.
+    Each working member is asked whether it is the leader or a follower, and its Pod is patched if its label differs.
+    ``clients`` has the data planes that are not marked. Raises ModuleError before that if any restore is interrupted.
     """
     require_finished_restores(module, control, clients, have_returned=True)
     return update_role_labels(module, clients, split_databases(list_clusters(control), (ETCD,)).supported)
 
 
 def restore_etcd(module: Module[RestoreSpec], database: Database, prefixes: Sequence[str]) -> dict[str, Any]:
-    """Restore the backup that the options name, or else continue the etcd from its one best member.
+    """Restore the option ``backup`` into an empty etcd, or else continue an etcd without a quorum from one member.
 
-    ``prefixes`` are those of the keys that the PostgreSQL databases have in this etcd. Returns the module's result:
-    ``changed``, ``source``, ``revision``, ``given_up`` and ``summary``. Raises ApiError, and ModuleError if the restore
-    is refused or fails.
+    That is the member with the latest data, and the others are given up. Both hold the Lease. ``prefixes`` are those of
+    the keys that the PostgreSQL databases have in this etcd, which still counts as empty with them. Returns the
+    module's result: ``changed``, ``source``, ``revision``, ``given_up`` and ``summary``. Raises ApiError, and
+    ModuleError if the restore is refused or fails.
     """
     target = RestoredDatabase.from_module(module, database, prefixes)
     return restore_backup(target) if module.spec.backup else continue_alone(target)
@@ -91,11 +93,17 @@ class Etcd(Engine):
     metrics = (Source(ETCD, "client", ETCD, number=METRICS_PORT),)
 
     def read_member(self, client: Client, namespace: str, pod: str, timeout: float) -> MemberState | None:
-        """Ask the member in a Pod for its state, and return None if etcd does not respond yet. Raises ApiError."""
+        """Ask the member in a Pod for its IDs, leader, version, quorum, alarm and sizes, and return them.
+
+        Returns None if etcd does not respond yet. ``timeout`` is the seconds for each question. Raises ApiError.
+        """
         return read_member(client, namespace, pod, timeout)
 
     def inspect_member(self, client: Client, namespace: str, pod: str, timeout: float) -> MemberState | None:
-        """Return the same as ``read_member``, because ``inspect`` needs nothing more from a member of etcd."""
+        """Ask the member in a Pod for its IDs, leader, version, quorum, alarm and sizes, as ``read_member`` does.
+
+        Returns None if etcd does not respond yet. ``timeout`` is the seconds for each question. Raises ApiError.
+        """
         return read_member(client, namespace, pod, timeout)
 
     def inspect(self, clients: Clients, database: Database, samples: Sequence[MemberSample]) -> list[Finding]:
@@ -123,10 +131,12 @@ class Etcd(Engine):
         return list_copies(cluster)
 
     def repair(self, module: Module[RepairSpec], database: Database) -> Result:
-        """Replace the broken members of an etcd and free its space, and return the result of ``database_repair``.
+        """Let the broken members of an etcd join again, under the Lease, after displaying a plan.
 
-        The repair also creates missing objects, and replaces the volumes that the options name. Space is only freed if
-        etcd is full or the option ``compact`` is set. Raises ApiError and ModuleError. See ``repair_database``.
+        The repair also creates missing objects, replaces the volumes that the options name, and frees space if etcd is
+        full or the option ``compact`` is set. Check mode only plans. Returns ``changed``, ``steps``, ``table``,
+        ``diff`` and ``left_out``. Raises ApiError, and ModuleError if there is no quorum or some members cannot be
+        repaired.
         """
         return repair_database(module, database)
 
@@ -141,16 +151,21 @@ class Etcd(Engine):
     def find_problems(self, samples: Sequence[MemberSample], replicas: int, unavailable: int) -> list[str]:
         """Return a line for each reason why the members do not form one working etcd.
 
-        ``unavailable`` is the number of members in marked clusters, which are not expected to answer.
+        The reasons are missing members, failed linearizable reads, disagreement about IDs or the leader, and a member
+        list that lacks a member or does not have ``replicas`` voters. ``unavailable`` is the number of members in
+        marked clusters, which are not expected to answer.
         """
         return find_member_problems(samples, replicas, unavailable)
 
     def find_alarms(self, key: str, samples: Sequence[MemberSample]) -> list[Finding]:
-        """Return a finding for each kind of alarm that is active in the etcd ``key``."""
+        """Return a Finding about the etcd ``key`` for each kind of alarm, such as NOSPACE, that any sample shows."""
         return find_alarms(key, samples)
 
     def find_warnings(self, key: str, samples: Sequence[MemberSample]) -> list[Finding]:
-        """Return warnings for members that are near their quota, and for invalid URLs in the member list."""
+        """Return warnings for members that use at least 80 % of their quota, or have invalid URLs in the member list.
+
+        ``key`` is ``namespace/name`` of the etcd, and is the subject of each Finding.
+        """
         return find_space_problems(key, samples) + find_changed_urls(key, samples)
 
     def find_unfinished_change(
@@ -173,16 +188,17 @@ class Etcd(Engine):
     def make_probe(self, pod: str, apis: Mapping[str, str]) -> list[str]:
         """Return the command with which a member checks which other members and API servers it reaches.
 
-        The command also tries a linearizable read, and prints the member list. ``apis`` has the address of each API
-        server, by context. Nothing is run here.
+        The command also tries a linearizable read, and prints the member list. ``apis`` has the URL of each API server,
+        by context. Nothing is run here.
         """
         return make_member_command(pod, apis)
 
     def parse_probe(self, text: str) -> MemberView:
         """Parse the output of the command from ``make_probe`` into a MemberView.
 
-        That dictionary says which API servers and members the member reaches, whether it can read with a quorum, and
-        what its member list has. Parts that the output lacks are empty or False.
+        That dictionary says which API servers (``api``) and members (``peers``) the member reaches, whether it
+        ``reads`` with a quorum, and which ``voters`` and ``learners`` its member list has. Parts that the output lacks
+        are empty or False.
         """
         return parse_member_view(text)
 
@@ -201,9 +217,10 @@ class Etcd(Engine):
         return check_failure_domains(replicas, placement, data_planes, domains)
 
     def make_pod_spec(self, image: str, resources: Mapping[str, Any]) -> dict[str, Any]:
-        """Return a Pod spec like that of a member, for a dry run.
+        """Return a Pod spec like that of a member, with the containers ``etcd`` and ``kbagent``, for a dry run.
 
-        KubeBlocks adds a container without requests to each member, and the addon sets no securityContext.
+        Both have ``image``, and only ``etcd`` gets ``resources``. As in a real member, KubeBlocks' agent has limits of
+        0 and no requests, and there is no securityContext.
         """
         agent = {"name": "kbagent", "image": image, "resources": {"limits": {"cpu": "0", "memory": "0"}}}
         return {"containers": [{"name": ETCD, "image": image, "resources": resources}, agent]}

@@ -82,8 +82,9 @@ class MemberPod:
     def etcdctl(self, *words: str, timeout: float = 5.0) -> Any:
         """Run etcdctl with these arguments against the member in this Pod.
 
-        Returns the JSON value that etcdctl prints, or None if it prints none. ``timeout`` is the seconds for the
-        command. Raises ApiError if the command fails.
+        An example of ``words`` is ``"member", "list"``. The endpoint, the user and JSON output are added. Returns the
+        parsed JSON value that etcdctl prints, or None if it prints none. ``timeout`` is the seconds for the command.
+        Raises ApiError if the command fails.
         """
         limits = [f"--dial-timeout={timeout:g}s", f"--command-timeout={timeout:g}s"]
         command = _make_command(_ETCDCTL_SCRIPT, self._environment, *limits, "--write-out=json", *words)
@@ -93,9 +94,9 @@ class MemberPod:
         """Run several Bash commands in this Pod, and return the exit code and the output of each.
 
         One request for all commands takes less time than several requests. The commands can use the variable ``FOLDER``
-        and the function ``ask_etcd``. Each output ends with the command's error output. ``timeout`` is the seconds for
-        all commands, and ``purpose`` names them in an error. Raises ApiError if they cannot be run, but not if one of
-        them fails.
+        and the function ``ask_etcd SECONDS WORD...``, which runs etcdctl against this member. Each output ends with the
+        command's error output. ``timeout`` is the seconds for all commands, and ``purpose`` names them in an error.
+        Raises ApiError if they cannot be run, but not if one of them fails.
         """
         command = _make_command(_COMMANDS_SCRIPT, self._environment, *commands)
         count = len(commands)
@@ -145,12 +146,12 @@ class MemberPod:
 
     @property
     def _environment(self) -> dict[str, str]:
-        """Return the variables that tell a script the addon's folder, and whether it gets a user."""
+        """Return the variables of a script: ``FOLDER``, the addon's folder, and ``HAS_USER``, which is "yes" or ""."""
         return {"FOLDER": self.folder, "HAS_USER": "yes" if self.credentials else ""}
 
     @property
     def _user(self) -> str:
-        """Return the user and the password as the standard input of a script, or "" without credentials."""
+        """Return user and password, each ended by a zero byte, for a script's input, or "" without credentials."""
         return f"{self.credentials.name}\0{self.credentials.password}\0" if self.credentials else ""
 
     def _run(self, purpose: str, command: list[str], timeout: float, stdin: str = "") -> str:
@@ -176,10 +177,10 @@ def choose_container(pod: Mapping[str, Any], preferred: str = ETCD_CONTAINER) ->
 
 
 def _make_command(script: str, environment: Mapping[str, str], *words: str) -> list[str]:
-    """Return the command line that runs a Bash script with this environment and these arguments."""
+    """Return the command ``env NAME=VALUE... bash -c SCRIPT bash WORD...`` as a list, so that ``words`` are ``$@``."""
     return ["env", *(f"{name}={value}" for name, value in environment.items()), "bash", "-c", script, "bash", *words]
 
 
 def _describe(words: tuple[str, ...]) -> str:
-    """Return the words of a command without its options, for an error message."""
+    """Join the words that do not begin with ``-`` by spaces, such as "member add db-0", for an error message."""
     return " ".join(word for word in words if not word.startswith("-"))

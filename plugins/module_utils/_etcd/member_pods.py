@@ -43,8 +43,9 @@ def find_member_pods(
 ) -> MemberPods:
     """Find the Pods of an etcd's members in all its clusters at once, and a running container in each.
 
-    The ``marked`` contexts are not asked. Their members are among the ``problems`` of the result, and so are the
-    members in clusters that do not respond. With ``credentials``, a Pod that the operator does not own is a problem
+    By Pod name, the result has the ``bodies`` of the Pods, a MemberPod for each ``reachable`` member, and the reason
+    for each other member in ``problems``, for example that its cluster does not respond. The ``marked`` contexts are
+    not asked, so their members are problems. With ``credentials``, a Pod that the operator does not own is a problem
     too, so that it gets no password.
     """
     contexts = [context for context in dict.fromkeys(database.placement) if context not in marked]
@@ -81,10 +82,10 @@ def find_member_pods(
 
 
 def _has_owner(pod: Mapping[str, Any], database: Database) -> bool:
-    """Check that a Pod has the owner that the operator gives to the members of this database.
+    """Check that an owner reference of a Pod has the name of the database's workload, or the name of the Pod itself.
 
-    Names are compared, because the UID changes with the control plane. From KubeBlocks 1.1 on, the owner can have the
-    name of the Pod.
+    The operator gives its members such an owner, the latter from KubeBlocks 1.1 on. Names are compared, because the UID
+    changes with the control plane.
     """
     owners = {reference.get("name") for reference in pod["metadata"].get("ownerReferences") or []}
     return bool(owners & {database.workload, pod["metadata"]["name"]})
@@ -135,8 +136,9 @@ def make_status_command(seconds: float = STATUS_SECONDS, *, alarms: bool = False
 def build_status(pod: MemberPod, code: int, output: str) -> MemberStatus:
     """Return a member's status from the exit code and the output of the command of ``make_status_command``.
 
-    If the member has only given its own status, ``refusal`` says why the member list is missing. Raises ApiError if the
-    member does not respond, or requires a user.
+    ``output`` has a line of JSON each for the status, the member list and any alarms. ``pod`` is only used for the
+    error. If the member has only given its own status, ``refusal`` says why the member list is missing. Raises ApiError
+    if the member does not respond, or requires a user.
     """
     answers = dict(enumerate(map(parse_output, output.splitlines())))
     status = parse_status(answers.get(0))

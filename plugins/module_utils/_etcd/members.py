@@ -123,7 +123,10 @@ def read_member_list(client: Client, namespace: str, pod: str, timeout: float) -
 
 
 def _run_script(client: Client, namespace: str, pod: str, script: str, timeout: float) -> str:
-    """Run a script in the container of etcd, and return its output whatever its exit code. Raises ApiError."""
+    """Run a Bash script in the container of etcd, and return its output whatever its exit code.
+
+    The script gets ``timeout`` as the variable ``LIMIT``, and may take three times as many seconds. Raises ApiError.
+    """
     command = ["env", f"LIMIT={timeout:g}", "bash", "-c", script]
     return client.execute(namespace, pod, ETCD_CONTAINER, command, 3 * timeout)[1]
 
@@ -142,7 +145,10 @@ def read_last_log(client: Client, pod: Mapping[str, Any]) -> str:
 
 
 def _read_log(client: Client, path: str, last: int) -> str:
-    """Return the log at an API path, from the previous container if ``last`` is 1, or "" after an error."""
+    """Return the log at an API path, from the previous container if ``last`` is 1, or "" after an ApiError.
+
+    ``path`` must already have a query, as in ``.../log?container=etcd``.
+    """
     try:
         return client.get_text(path + ("&previous=true" if last else ""))
     except ApiError:
@@ -162,7 +168,7 @@ def read_start_failure(client: Client, pod: Mapping[str, Any]) -> str:
 def make_member_command(pod: str, apis: Mapping[str, str]) -> list[str]:
     """Return the command with which the member in ``pod`` checks its quorum, its peers and the API servers.
 
-    ``apis`` has the address of the API server of each context, except for the Pod's own context.
+    Nothing is run here. ``apis`` has the URL of the API server of each context, except for the Pod's own context.
     """
     targets = " ".join(f"{context},{server}" for context, server in apis.items())
     return ["env", f"APIS={targets}", f"HOSTNAME={pod}", "bash", "-c", MEMBER_FUNCTIONS + _SCRIPT]

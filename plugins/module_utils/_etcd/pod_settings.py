@@ -22,7 +22,8 @@ _MAY_CHANGE = {"apps.kubeblocks.io/skip-immutable-check": "true"}
 def require_unmarked(module: Module, observed: Mapping[str, Any] | None, desired: Mapping[str, Any]) -> None:
     """Raise ModuleError if the Pod settings of an etcd would change while a member is in a marked cluster.
 
-    The operator would restart the other members, and that could stop writes.
+    ``observed`` and ``desired`` are Clusters, and ``observed`` is None for a new one, which passes. The operator would
+    restart the other members, and that could stop writes.
     """
     if observed is None or get_pod_settings(observed) == get_pod_settings(desired):
         return
@@ -39,8 +40,9 @@ def require_unmarked(module: Module, observed: Mapping[str, Any] | None, desired
 def prepare_pod_settings(module: Module, observed: Mapping[str, Any] | None, desired: Mapping[str, Any]) -> bool:
     """Write the Pod settings that a Cluster cannot carry, and return whether the priority class has changed.
 
-    Annotations that are no longer desired are removed from the members, and the priority class is set in the
-    ComponentDefinitions. Raises ApiError and ModuleError.
+    ``observed`` is the existing Cluster or None, and ``desired`` is the new one, which is not written here. Annotations
+    that are no longer desired are removed from the members, and the priority class is set in the ComponentDefinitions.
+    Raises ApiError and ModuleError.
     """
     if observed:
         remove_pod_annotations(module, parse_database(observed, ETCD), list_removed_annotations(observed, desired))

@@ -120,7 +120,7 @@ def _run_everywhere(
 
 
 def _get_deadline(module: Module) -> float:
-    """Return the seconds that closing or checking the ports may take in one cluster."""
+    """Return the seconds that closing or checking the ports may take in one cluster: ``wait_timeout`` plus 240."""
     return float(module.spec.wait_timeout) + 4 * _SECONDS
 
 
@@ -234,9 +234,9 @@ def _probe(module: Module[EtcdSpec], ports: _Ports) -> str:
 def _try_agents(ports: _Ports, probe: str) -> str:
     """Connect once from the Pod ``probe`` to the agent of each member, and return OPEN, CLOSED or UNKNOWN.
 
-    An agent that does not answer only counts as closed if its etcd does answer, if the agent answers within its own
-    Pod, and if nothing has restarted meanwhile. Kubernetes shows a restart late, so neither of the last two conditions
-    is enough alone.
+    The result is OPEN if any agent answers. An agent that does not answer only counts as closed if its etcd does
+    answer, if the agent answers within its own Pod, and if nothing has restarted meanwhile. Kubernetes shows a restart
+    late, so neither of the last two conditions is enough alone.
     """
     pods = ports.list_pods()
     agent = rules.AGENT_PORT

@@ -29,9 +29,10 @@ _HEALTH = "/health?exclude=NOSPACE"
 
 
 def render_env(endpoints: Sequence[Endpoint], settings: RenderSettings) -> str:
-    """Return a file for a shell or systemd that sets etcdctl's variables for the endpoints and for TLS.
+    """Return the text of a file for a shell or systemd that sets and exports ``ETCDCTL_ENDPOINTS``.
 
-    Endpoints that were not reached come last, because etcdctl tries the endpoints in order.
+    With HTTPS, it also sets ``ETCDCTL_CACERT``, ``ETCDCTL_CERT`` and ``ETCDCTL_KEY``. Endpoints that were not reached
+    come last, because etcdctl tries the endpoints in order.
     """
     ordered = sorted(endpoints, key=lambda endpoint: not endpoint["reached"])
     lines = [
@@ -145,7 +146,7 @@ def _get_title(settings: RenderSettings) -> str:
 
 
 def _get_member_label(endpoint: Endpoint) -> str:
-    """Return the context and the member of an endpoint on one line, for a comment."""
+    """Return ``context member`` of an endpoint for a comment, with each run of whitespace replaced by one space."""
     return " ".join(f"{endpoint['context']} {endpoint['member']}".split())
 
 

@@ -42,11 +42,11 @@ class _NewLabel(NamedTuple):
 
 
 def update_role_labels(module: Module, clients: Mapping[str, Client], databases: Sequence[Database]) -> bool:
-    """Correct the role label of each member of these etcds that works, and return whether a label was wrong.
+    """Label each working member of these etcds as leader or follower, and return whether a Pod's label was wrong.
 
-    ``clients`` has the data planes that are not marked, and a failure in one of them is a warning. In check mode,
-    nothing is written. Contexts that the record of contexts lacks are skipped. Each wrong label causes a wait of ten
-    seconds, and only counts if it is still wrong then. Raises ApiError for the control plane.
+    A wrong label is only patched, and only counts, if it is still wrong after a wait of ten seconds. Check mode writes
+    nothing. ``clients`` has the data planes that are not marked. Those that the record of contexts lacks are skipped,
+    and a failure in one is a warning. Raises ApiError for the control plane.
     """
     if not databases:
         return False

@@ -38,7 +38,11 @@ class RunningEtcd:
     database: Database
 
     def find_problems(self) -> list[str]:
-        """Return a line for each problem of the etcd or its clusters because of which no member may restart now."""
+        """Ask all members, and return a line for each reason why no member may restart now, or none if etcd is healthy.
+
+        The reasons are clusters that do not respond, missing members, failed linearizable reads, disagreement about IDs
+        or the leader, and a wrong member list.
+        """
         samples, problems = self.read_samples()
         return problems + find_member_problems(samples, self.database.replicas)
 
@@ -87,7 +91,8 @@ class RunningEtcd:
     def await_member(self, pod: str, find_missing: Callable[[], Sequence[str]], timeout: float) -> None:
         """Wait until ``find_missing`` returns nothing, or raise ModuleError after ``timeout`` seconds.
 
-        The progress and the error name ``pod`` as the member that is waited for.
+        ``find_missing`` is called repeatedly, and returns a line for each thing that is not ready, which is displayed
+        as progress. ``pod`` only names the member in these messages.
         """
         subject = f"{self.database.key} {pod}"
         missing = wait_until(find_missing, timeout, self.module.display, subject=subject)

@@ -97,8 +97,8 @@ def save_snapshot(
 
     Returns its ``size`` in bytes and its ``sha256``, and the ``hash``, ``revision`` and ``total_keys`` that etcdutl has
     read from it. ``limit`` is the seconds for all of this. With ``restore``, the snapshot is first restored into a
-    temporary folder in the Pod, as a test. Raises ApiError, also if the file arrives altered, and ModuleError if it
-    cannot be written.
+    temporary folder in the Pod, as a test. ``display`` gets one line of progress when the copy begins. Raises ApiError,
+    also if the file arrives altered, and ModuleError if it cannot be written.
     """
     stream = pod.open_script(
         _SAVE_SCRIPT,

@@ -67,7 +67,8 @@ def create_certificates(
 ) -> dict[str, Any]:
     """Create the certificates for an etcd whose Cluster is not written yet, and a CA if it has none.
 
-    They are saved in Secrets in the control plane and in the data planes that are not marked. Returns ``changed``,
+    They are saved in Secrets in the control plane and in the data planes that are not marked. ``list_all`` lists the
+    Secrets with certificates of all databases, so that those that use this etcd are written too. Returns ``changed``,
     ``objects`` and, after a change, ``diff``. Raises ModuleError.
     """
     return _make_renewal(module, list_all, cluster, bool).create()
@@ -77,7 +78,8 @@ def update_certificates(module: Module[DatabaseSpec], list_all: ListCopies) -> d
     """Renew the certificates of the etcd in the module's options, if it has TLS and they need that.
 
     It first waits for the addresses of the members' load balancers, and restarts the members if they must trust other
-    CAs. Changes are made under the Lease. Returns ``changed`` and, for an etcd with TLS, ``objects`` and any ``diff``.
+    CAs. ``list_all`` lists the Secrets with certificates of all databases, so that those that use this etcd are updated
+    too. Changes are made under the Lease. Returns ``changed`` and, for an etcd with TLS, ``objects`` and any ``diff``.
     Raises ModuleError.
     """
     cluster = module.client().get(cluster_path(module.spec.namespace, module.spec.name))
@@ -95,7 +97,8 @@ def _make_renewal(
 ) -> Renewal:
     """Return the Renewal of an etcd's certificates, which also updates the Secrets of databases that use it.
 
-    Nothing is renewed yet. The Renewal leaves out marked clusters, and calls ``lock`` to get the Lease.
+    ``list_all`` gets the control plane and the operator's namespace, and lists the Secrets of all databases. Nothing is
+    renewed yet. The Renewal leaves out marked clusters, and calls ``lock`` to get the Lease.
     """
     database = parse_database(cluster, ETCD)
     clients = connect_unmarked(module)

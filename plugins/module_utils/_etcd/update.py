@@ -245,10 +245,10 @@ class _ImageRoll(Roll):
         return RollMember(pod, body["metadata"]["uid"], reason, sample["linearizable"], is_down, is_leader)
 
     def move_leader(self, member: RollMember) -> None:
-        """Try to move the leadership away from a member at the first call for it, and delete its Pod at the next call.
+        """Move the leadership away from a member at the first call for it, and delete its Pod at the next call.
 
-        An ApiError of the move is ignored, as when etcd requires a user. A leader that is stopped then hands over by
-        itself. The Pod of the only member of an etcd is deleted at the first call.
+        The target is the first other member. An ApiError of the move is ignored, as when etcd requires a user. A leader
+        that is stopped then hands over by itself. The Pod of the only member of an etcd is deleted at the first call.
         """
         others = [pod for pod in self.database.pods if pod != member.pod]
         if member.pod in self._asked or not others:
@@ -261,7 +261,7 @@ class _ImageRoll(Roll):
 
 
 def _make_test(index: int, component: Mapping[str, Any]) -> list[dict[str, Any]]:
-    """Return the JSON Patch operation that makes a patch fail if this component is no longer at ``index``."""
+    """Return a list with one JSON Patch ``test``, which fails unless this component's name is still at ``index``."""
     return [{"op": "test", "path": f"/spec/componentSpecs/{index}/name", "value": component["name"]}]
 
 
@@ -319,7 +319,11 @@ def update_version(module: Module[EtcdSpec]) -> dict[str, Any]:
 
 
 def _require_etcd(module: Module[DatabaseSpec], component: Mapping[str, Any], version: str) -> EtcdUpdate:
-    """Return the etcd to update, or raise ModuleError if it is stopped or one of its clusters cannot be used."""
+    """Return the etcd to update, or raise ModuleError if it is stopped or one of its clusters cannot be used.
+
+    ``component`` is the Cluster's component ``etcd``, and ``version`` is only for the message. A cluster cannot be used
+    if it is marked or not in the inventory. An etcd that does not exist yet is refused too.
+    """
     etcd, obstacle = find_etcd(module, EtcdUpdate)
     if component.get("stop"):
         etcd = None

@@ -50,8 +50,10 @@ def apply_steps(client: Client, steps: Iterable[Change | Removal], *, dry_run: b
 def update_policy(client: Client, marked: Sequence[str], affected: Sequence[str], former: Sequence[str] = ()) -> None:
     """Create, update or remove the admission policy in the control plane, so that it fits the marked contexts.
 
-    The arguments and errors are those of ``plan_policy``. Nothing happens if the API server does not support admission
-    policies.
+    The policy denies changes of databases that the ``marked`` contexts would miss, and is removed if there are none.
+    ``affected`` names the Clusters with members there, and ``former`` the deleted ones that had some, both as
+    ``namespace/name``. Nothing happens if the API server does not support admission policies. Raises ModuleError if the
+    policy is needed and somebody else has made an object of its name.
     """
     if is_supported(client):
         apply_steps(client, plan_policy(client, marked, affected, former))

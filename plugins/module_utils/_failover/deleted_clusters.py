@@ -78,7 +78,7 @@ def clean_after_deletions(module: Module[EtcdSpec]) -> dict[str, Any]:
 
 
 def _delete_keepers(control: Client, client: Client) -> None:
-    """Delete the keepers in one data plane whose database has neither a Cluster nor members there.
+    """Delete the keepers in the data plane ``client`` whose database has no Cluster in ``control`` and no member here.
 
     Members without a Cluster keep their keeper, because they may be waiting for a new control plane.
     """
@@ -101,8 +101,9 @@ def _delete_stubs(module: Module[EtcdSpec], contexts: Contexts) -> list[tuple[st
 def _read_remains(module: Module[EtcdSpec], contexts: Contexts) -> dict[str, list[Orphan]]:
     """Return the objects that deleted Clusters have left, by data plane.
 
-    The result is empty if a data plane does not respond. If the Cluster of the options does not exist then, ModuleError
-    is raised instead, because a new database could use what an earlier one of that name has left.
+    Data planes without such objects are left out, and the result is empty if one does not respond. In that case
+    ModuleError is raised if the database that the options name has no Cluster yet, because it could use what an earlier
+    one of that name has left.
     """
     spec = module.spec
     control = module.client()

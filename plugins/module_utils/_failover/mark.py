@@ -98,7 +98,7 @@ def mark_contexts(module: Module[FailoverSpec]) -> dict[str, Any]:
 
 
 def _require_verdicts(plan: FailoverPlan) -> None:
-    """Raise ModuleError if dead clusters are to be found, but this host could not check any data plane.
+    """Raise ModuleError if the user names no context, and every verdict is UNKNOWN because this host's query failed.
 
     If this host can ask no member at all, "no cluster is dead" would only mean that nothing is known.
     """
@@ -115,7 +115,7 @@ def _require_verdicts(plan: FailoverPlan) -> None:
 
 
 def list_undecided(plan: FailoverPlan) -> list[str]:
-    """Return a line for each context that stays unmarked although its verdict leaves open whether it is dead.
+    """Return ``context: verdict: reason`` for each context that stays unmarked and is UNKNOWN or OBSERVER_ISOLATED.
 
     The list is empty if the user has named the contexts, because the run then does not look for dead ones.
     """
@@ -128,7 +128,7 @@ def list_undecided(plan: FailoverPlan) -> list[str]:
 
 
 def _warn_of_unverified(plan: FailoverPlan, lines: Sequence[str]) -> None:
-    """Warn of each thing that could not be checked, if a context gets a new mark.
+    """Show each of ``lines``, the things that could not be checked, as a warning if a context gets a new mark.
 
     Check mode never queries a Pod of the control plane, so it does not warn of that.
     """
@@ -170,7 +170,8 @@ def _check(plan: FailoverPlan, method_problem: str) -> list[Finding]:
     """Collect the facts for a planned failover and return its refusals, including the accepted risks.
 
     The list is empty if no context would be marked. A line is displayed for each database that only lacks Pods, and so
-    is not refused for its quorum.
+    is not refused for its quorum. ``method_problem`` says why the operator cannot be updated, which is a refusal too,
+    or is "".
     """
     if not plan.marked_after:
         return []
@@ -217,7 +218,12 @@ def _plan_update(plan: FailoverPlan) -> _Update:
 
 
 def _describe_update(plan: FailoverPlan, update: _Update, result: Mapping[str, Any]) -> dict[str, Any]:
-    """Return the keys ``changed``, ``stand_ins``, ``unverified`` and ``diff`` of the module's result."""
+    """Return the keys ``changed``, ``stand_ins``, ``unverified`` and ``diff`` of the module's result.
+
+    ``changed`` says whether the update is needed, and is False in a simulation. ``unverified`` is that of ``result``
+    with the problems of the stand-in Services and a lack of support for admission policies. ``diff`` has the marked
+    contexts before and after.
+    """
     unsupported = [] if update.is_policy_supported else [_NO_POLICY]
     return {
         "changed": update.is_needed and not plan.module.spec.simulate,
@@ -267,8 +273,8 @@ def _require_unreachable(plan: FailoverPlan) -> None:
 def _wait_and_record(plan: FailoverPlan, marks: Marks) -> dict[str, Any]:
     """Wait until the operator works, record the marks as complete, and return the report of the rollout.
 
-    If the operator does not work, ``undo_failed_rollout`` raises ModuleError, and as a rule removes the marks of this
-    run.
+    ``marks`` is the record to write, in which the marked contexts get the state ``MARKED``. If the operator does not
+    work, the marks of this run are as a rule removed, and ModuleError is raised.
     """
     rollout = wait_for_operator(plan, plan.marked_after)
     if not rollout.succeeded:
@@ -279,7 +285,11 @@ def _wait_and_record(plan: FailoverPlan, marks: Marks) -> dict[str, Any]:
 
 
 def _report(plan: FailoverPlan, refusals: Sequence[Finding], method: UpdateMethod) -> dict[str, Any]:
-    """Display the verdicts, the remaining quorum of each database and the refusals, and return them as a result."""
+    """Display the verdicts, each database's remaining quorum and the refusals, and return them as a module result.
+
+    The result also names the ``marked`` and ``newly_marked`` contexts, the ``method`` and the ``blockers``, and has the
+    displayed lines as ``table``. ``refused`` says whether a refusal is not accepted, and ``changed`` is False.
+    """
     health = plan.health
     marked = plan.marked_after
     quorums = {key: state.as_dict() for key in health.members if (state := health.quorum_without(key, marked))}
@@ -310,7 +320,11 @@ def _report(plan: FailoverPlan, refusals: Sequence[Finding], method: UpdateMetho
 def _list_blockers(
     plan: FailoverPlan, refusals: Sequence[Finding], quorums: Mapping[str, Mapping[str, Any]], method: UpdateMethod
 ) -> list[str]:
-    """Return a line for each thing that would get in the way of a real failover, or could not be checked."""
+    """Return a line for each thing that would get in the way of a real failover, or could not be checked.
+
+    These are all refusals, also accepted ones, each quorum that is not ``SAFE``, the reason why Helm is not used, and
+    what the health check could not verify. ``quorums`` maps each database to its QuorumState as a dictionary.
+    """
     lines = [str(refusal) for refusal in refusals]
     lines += [f"{key}: {quorum['message']}" for key, quorum in quorums.items() if quorum["verdict"] != Safety.SAFE]
     lines += [f"Helm cannot write the mark: {method.reason}"] if method.reason else []
@@ -349,6 +363,7 @@ def move_leaders(plan: FailoverPlan) -> list[str]:
 def _move_leader(plan: FailoverPlan, database: Database) -> str:
     """Move the leader of one database out of the marked contexts, and return a line about it, or "" if it may stay.
 
+    The leader may stay if it is in no context that is marked after this run. Check mode only says what would move.
     Raises ApiError or ModuleError if the leader has to move and cannot.
     """
     move = get_engine(database.definition).leader_move(
@@ -405,7 +420,10 @@ def _count_survivors(
 
 
 def _lacks_only_pod(clients: Mapping[str, Client], database: Database, pod: str) -> bool:
-    """Return whether a member has an intact volume and no Pod, or False if its cluster does not answer."""
+    """Return whether a member has an intact volume and no Pod, or False if its cluster does not answer.
+
+    The volume is intact if its claim is Bound and is not being deleted. ``clients`` is keyed by context.
+    """
     client = clients[database.get_context(pod)]
     with suppress(ApiError):
         claim = client.get(get_claim_path(database, pod))

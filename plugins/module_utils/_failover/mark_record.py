@@ -23,7 +23,8 @@ def make_marks(
 
     A context that is already marked keeps the author, the time and the evidence of its entry. An entry has the state
     ``MarkState.MARKING`` unless its mark was completed before. It also has the method of the update, the accepted risks
-    among ``refusals``, and the stand-in Services of the context's members. Nothing is written.
+    among ``refusals``, and the stand-in Services of the context's members. Nothing is written. ``stand_ins`` lists all
+    of them, each with ``context``, ``service`` and ``address``.
     """
     marks = dict(plan.state.marks)
     accepted = sorted({refusal.id for refusal in refusals if refusal.acceptable})
@@ -80,7 +81,8 @@ def _make_entry(plan: FailoverPlan, context: str) -> dict[str, Any]:
 def _describe_database(plan: FailoverPlan, database: Database, context: str) -> dict[str, Any]:
     """Describe a database for the record of marks: its Pods and volumes in a context, and its member list.
 
-    The names of the objects are derived as KubeBlocks derives them, and are not read from the context.
+    The keys are ``pods`` and ``claims`` (names), ``members``, ``replicas``, and ``cluster`` with the ``uid`` and
+    ``generation`` of the Cluster. The names are derived as KubeBlocks derives them, and are not read from the context.
     """
     databases = plan.health.databases
     pods = database.members_in(context)

@@ -53,7 +53,11 @@ def read_member_states(plan: FailoverPlan, context: str) -> tuple[list[Returning
 
 
 def _read_traces(plan: FailoverPlan, context: str, database: Database, pod: str) -> MemberTraces:
-    """Read what exists of a member's Pod and volumes, or raise ApiError if its context does not respond."""
+    """Read what exists of a member's Pod and volumes, or raise ApiError if its context does not respond.
+
+    The result also says whether the member existed when the context was marked, whether its Cluster was created again
+    since, and for an etcd why it failed to start.
+    """
     if context not in plan.clients:
         raise ApiError(context, "get", f"Pod {database.namespace}/{pod}", "the kubeconfig does not have this context")
     client = plan.clients[context]

@@ -101,7 +101,9 @@ def read_operator_state(
 ) -> OperatorState:
     """Read the state of the operator from the control plane, and the UID of each cluster that responds.
 
-    The contexts in ``unreachable`` are not queried. Raises ApiError if the control plane does not respond.
+    The state has the operator's Deployments and Secret, the records of contexts and marks, and the running OpsRequests.
+    ``client`` is the control plane's, and ``clients`` has all contexts, of which those in ``unreachable`` are not
+    queried. Raises ApiError if the control plane does not respond.
     """
     namespace = spec.operator_namespace
     reachable = [context for context in clients if context not in unreachable]
@@ -131,7 +133,8 @@ def make_facts(
     """Combine the operator's state and the health report into the facts that ``check_mark`` decides on.
 
     ``marked_after`` names all contexts that will be marked in the end. ``release_problem`` says why an update of the
-    operator would change more than the list of marked contexts, or is "".
+    operator would change more than the list of marked contexts, or is "". ``may_be_control_plane`` names the data
+    planes that are allowed to be the control plane's own cluster.
     """
     databases = [
         _make_affected_database(state, health, database, marked_after)
@@ -154,7 +157,7 @@ def make_facts(
 
 
 def _responds(identity: ContextIdentity) -> bool:
-    """Return whether the UID of a context's cluster could be read in this run."""
+    """Return whether an identity has an observed UID, which shows that its cluster has responded in this run."""
     return bool((identity.observed or {}).get("uid"))
 
 
@@ -182,7 +185,10 @@ def _make_affected_database(
 
 
 def _get_kubeconfig_contexts(secret: Mapping[str, str]) -> list[str]:
-    """Return the names of the contexts in the operator's kubeconfig, or none if it is missing or invalid."""
+    """Return the names of the contexts in the operator's kubeconfig, or none if it is missing or invalid.
+
+    ``secret`` is the decoded data of the operator's Secret, with JSON in the key ``kubeconfig``.
+    """
     try:
         return [entry["name"] for entry in json.loads(secret.get("kubeconfig") or "{}").get("contexts", [])]
     except (ValueError, KeyError, TypeError, AttributeError):

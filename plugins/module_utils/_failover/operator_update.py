@@ -108,7 +108,8 @@ class OperatorRelease:
     def _read_record(self) -> tuple[Mapping[str, Any], str]:
         """Return Helm's newest record of the release, and why Helm cannot upgrade from it, or "" if Helm can.
 
-        The record is empty if the release has none.
+        The record is empty if the release has none. Helm also cannot upgrade if the record is not ``deployed``, or if
+        its chart has dependencies.
         """
         releases = [each for each in list_releases(self.client, self.namespace) if each["name"] == self.release]
         if not releases:
@@ -124,6 +125,7 @@ class OperatorRelease:
         """Run Helm's upgrade as a dry run, and return why it must not write the marks, or "" if it may.
 
         Helm must not be used if it fails, would undo a manual change, or would change more than the disabled contexts.
+        ``record`` is Helm's record of the release, and ``values`` are the new Helm values, which disable ``marked``.
         """
         try:
             output = self._run_helm_upgrade(record, values, ["--dry-run=server", "--output", "json"])
@@ -147,12 +149,18 @@ class OperatorRelease:
 
 
 def set_disabled_in_values(values: Mapping[str, Any], marked: Sequence[str]) -> dict[str, Any]:
-    """Return a copy of the operator's Helm values in which exactly these contexts are disabled."""
+    """Return a copy of the operator's Helm values in which exactly these contexts are disabled.
+
+    They are set in ``multiCluster.contextsDisabled``, joined by commas.
+    """
     changed = copy.deepcopy(dict(values))
     changed["multiCluster"] = {**(changed.get("multiCluster") or {}), "contextsDisabled": ",".join(marked)}
     return changed
 
 
 def _describe_marks(marked: Sequence[str]) -> str:
-    """Return the description of a Helm revision, which names the marked contexts."""
+    """Return the description of a Helm revision, which names the marked contexts.
+
+    It is ``marked as unavailable: a, b``, or ``no context is marked as unavailable``.
+    """
     return f"marked as unavailable: {', '.join(marked)}" if marked else "no context is marked as unavailable"

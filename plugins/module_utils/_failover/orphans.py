@@ -52,7 +52,7 @@ def read_clusters(control: Client) -> dict[str, Cluster]:
 
 
 def _list_all(control: Client, path: str) -> list[dict[str, Any]]:
-    """Return all objects of a kind, or raise ModuleError if the API server does not have that kind."""
+    """List the objects at the API path of a collection, or raise ModuleError if the API server lacks that kind."""
     response = control.get(path)
     if response is None:
         raise ModuleError(
@@ -66,7 +66,8 @@ def _list_all(control: Client, path: str) -> list[dict[str, Any]]:
 def _make_cluster(cluster: Mapping[str, Any], components: Iterable[Mapping[str, Any]]) -> Cluster:
     """Describe a Cluster by its placement, the components in its spec, and its existing Component objects.
 
-    The Component objects add shards, and components that are being deleted.
+    ``components`` may be all Component objects, of which only this Cluster's count. They add shards, and components
+    that are being deleted. ``replicas`` of each component in the result is its number of possible ordinals.
     """
     namespace = cluster["metadata"]["namespace"]
     name = cluster["metadata"]["name"]
@@ -89,7 +90,8 @@ def _make_cluster(cluster: Mapping[str, Any], components: Iterable[Mapping[str, 
 def _count_ordinals(spec: Mapping[str, Any]) -> int:
     """Return how many ordinals the members of a component can have, including those of offline members.
 
-    The result is 2**31, which stands for no limit, if the user chooses the ordinals.
+    That is ``replicas`` plus the number of ``offlineInstances`` in the component's ``spec``. The result is 2**31, which
+    stands for no limit, if the user chooses the ordinals.
     """
     if spec.get("flatInstanceOrdinal") or spec.get("ordinals"):  # the user chooses ordinals, from KubeBlocks 1.1 on
         return _UNLIMITED
@@ -114,7 +116,7 @@ def _make_adoption(orphan: Orphan) -> Change:
 
 
 def plan_removals(orphans: Iterable[Orphan], claims: Collection[str]) -> list[Removal]:
-    """Return the steps that delete orphans, with addresses first and data last.
+    """Return a Removal for each orphan, with Services first and PersistentVolumeClaims last, and delete nothing.
 
     A PersistentVolumeClaim is only included if ``claims`` names it as ``namespace/name``.
     """
@@ -147,8 +149,9 @@ def retry_on_conflict(
 ) -> None:
     """Apply an action to the current state of an object, and try again if the object changes at the same time.
 
-    ``action`` gets the client, the path of the object and its current metadata. Nothing happens if the object is gone,
-    or another object has its name. Raises ApiError after the fifth conflict, and at once for other errors.
+    ``body`` names the object by its apiVersion, kind, namespace, name and UID. ``action`` gets the client, the path of
+    the object and its current metadata. Nothing happens if the object is gone, or another object has its name. Raises
+    ApiError after the fifth conflict, and at once for other errors.
     """
     for attempts_left in reversed(range(_ATTEMPTS)):
         metadata = _read_metadata(client, body)
@@ -163,7 +166,7 @@ def retry_on_conflict(
 
 
 def _read_metadata(client: Client, body: Mapping[str, Any]) -> Mapping[str, Any] | None:
-    """Return the current metadata of an object, or None if it is gone or another object has its name.
+    """Read the current metadata of the object ``body``, or return None if it is gone or now has another UID.
 
     The object is read with a list request, which returns only metadata and so no secrets.
     """
@@ -202,5 +205,5 @@ def remove_finalizers(client: Client, path: str, metadata: Mapping[str, Any]) ->
 
 
 def _make_precondition(metadata: Mapping[str, Any]) -> dict[str, Any]:
-    """Return the metadata fields that make a patch fail with a conflict if the object has changed."""
+    """Return ``uid`` and ``resourceVersion`` of the metadata, with which a patch fails if the object has changed."""
     return {key: metadata[key] for key in ("uid", "resourceVersion")}

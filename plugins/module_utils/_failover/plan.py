@@ -56,7 +56,10 @@ class FailoverPlan:
 
     @property
     def half_unmarked(self) -> list[str]:
-        """Return the contexts to unmark whose mark an interrupted run may already have removed from the operator."""
+        """Return the contexts to unmark whose mark an interrupted run may already have removed from the operator.
+
+        These are the ones with the state ``UNMARKING`` in the record of marks.
+        """
         return [name for name in self.to_unmark if self.state.marks.get(name, {}).get("state") == MarkState.UNMARKING]
 
     def get_affected_clusters(self, contexts: Sequence[str]) -> list[str]:
@@ -69,7 +72,7 @@ class FailoverPlan:
 
 
 def make_control_plane_client(module: Module) -> Client:
-    """Return a client for the control plane whose requests may take at least 15 seconds.
+    """Return a client for the control plane whose timeout for a request is raised to 15 seconds if it is shorter.
 
     Health samples use a short timeout, but here one slow response would end the run.
     """
@@ -155,7 +158,10 @@ def _require_recent(client: Client, age: float) -> None:
 
 
 def _require_data_planes(client: Client, names: Sequence[str], health: HealthReport) -> None:
-    """Raise ModuleError if one of the contexts to unmark is not a data plane of the inventory."""
+    """Raise ModuleError if one of the contexts to unmark is not a data plane of the inventory.
+
+    The data planes are the contexts that have a verdict in ``health``. ``client`` is only named in the message.
+    """
     unknown = [name for name in names if name not in health.verdicts]
     if unknown:
         raise ModuleError(
@@ -165,7 +171,11 @@ def _require_data_planes(client: Client, names: Sequence[str], health: HealthRep
 
 
 def _select_contexts(state: str, operator_state: OperatorState, health: HealthReport) -> list[str]:
-    """Return the contexts to use if the user names none: all dead ones to mark, or all marked ones to unmark."""
+    """Return the contexts to use if the user names none: all dead ones to mark, or all marked ones to unmark.
+
+    ``state`` is the module's option: ``marked`` selects the contexts with the verdict DEAD, and ``unmarked`` those of
+    the operator's contexts that count as marked or have an entry in the record of marks.
+    """
     if state == UNMARKED:
         recorded = [name for name in operator_state.marks if name in operator_state.contexts]
         return list(dict.fromkeys([*operator_state.marked, *recorded]))
@@ -241,7 +251,7 @@ def require_valid_options(module: Module[FailoverSpec]) -> None:
 def report_refusals(module: Module[FailoverSpec], refusals: Sequence[Finding]) -> str:
     """Display the command to run after a refusal, and return the refusals and that command as indented text.
 
-    No command is suggested in a drill.
+    The command repeats the run, and accepts the refusals if all of them are risks. A simulation gets no command.
     """
     # In a drill, the suggested command would start a real failover, which nobody would undo.
     advice = [] if module.spec.simulate else suggest_command(module.spec, refusals, is_check=module.check_mode)
@@ -256,7 +266,10 @@ def describe_refusals(module: Module, refusals: Sequence[Finding]) -> list[str]:
 
 
 def make_event(module: Module, event: str, contexts: Sequence[str]) -> dict[str, Any]:
-    """Return an entry for the history in the record of marks: the event, its contexts, the time and the author."""
+    """Return an entry for the history in the record of marks: the event, its contexts, the time and the author.
+
+    The keys are ``event`` (such as ``unmarked``), ``contexts``, ``at`` and ``by``. Nothing is written.
+    """
     return {
         "event": event,
         "contexts": list(contexts),

@@ -49,7 +49,11 @@ def delete_removed_contexts(module: Module) -> dict[str, Any]:
 
 
 def _update_policy(client: Client, marks: Marks, marked: list[str]) -> None:
-    """Read the Clusters, and update the admission policy for the contexts that stay marked."""
+    """Read the Clusters, and update the admission policy for the contexts that stay marked.
+
+    ``marked`` names those contexts, and without any the policy is removed. ``marks`` is the record of marks, which
+    shows the Clusters that were deleted with members there.
+    """
     clusters = list_clusters(client)
     former_clusters = sorted(find_former_clusters(marks, clusters, marked))
     update_policy(client, marked, find_clusters_in(clusters, marked), former_clusters)

@@ -70,7 +70,8 @@ def connect_survivors(module: Module[FailoverSpec]) -> bool:
 def _update_links(module: Module, verified: Mapping[str, Client], by_database: Mapping[str, Sequence[Link]]) -> bool:
     """Update the links of each database in the given clusters, and return whether any link was out of date.
 
-    An error for one database is only a warning.
+    ``verified`` maps the contexts that are known to be the recorded clusters to their clients, and ``by_database`` has
+    the links that should exist. Check mode writes nothing. An error for one database is only a warning.
     """
     is_changed = False
     for key, links in by_database.items():

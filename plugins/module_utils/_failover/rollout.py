@@ -45,11 +45,13 @@ def watch_rollout(
 ) -> RolloutStatus:
     """Wait until the operator works with these contexts marked, or ``limits["watch"]`` seconds have passed.
 
-    A timeout raises no error: the returned status says whether the operator works. ``release`` is the namespace and the
-    name of its Helm release. The times of the steps are counted from ``since``, a time of the monotonic clock.
+    The operator works when its Deployments disable ``marked``, and their new Pods are ready, lead and reconcile. What
+    is missing is displayed. A timeout raises no error: the returned status says whether the operator works. ``release``
+    is the namespace and the name of its Helm release. The times of the steps are counted from ``since``, a time of the
+    monotonic clock.
 
-    An operator that cannot fill its caches ends after ``limits["sync"]`` seconds. So if there are no metrics or no
-    databases, running for that long without a restart is taken as weak evidence that the operator works.
+    Without metrics or databases, ``limits["sync"]`` seconds without a restart are taken as weak evidence that it works,
+    because an operator that cannot fill its caches ends after that time.
     """
     status = RolloutStatus()
     stable_since = time.monotonic()

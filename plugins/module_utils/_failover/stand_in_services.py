@@ -176,7 +176,11 @@ def _plan_changes(
     existing: Sequence[dict[str, Any]],
     addresses: Mapping[str, str],
 ) -> list[Step]:
-    """Return a step for each of these members whose stand-in Service is missing, differs or has another address."""
+    """Return a step for each of these members whose stand-in Service is missing, differs or has another address.
+
+    ``sibling`` is another member's Service, which is the model. ``existing`` are the stand-in Services that the cluster
+    has, and ``addresses`` maps each Pod's name to its address. No request is made.
+    """
     by_name = {body["metadata"]["name"]: body for body in existing}
     steps = []
     for pod in pods:

@@ -117,7 +117,7 @@ def _create(
 
     The engine prepares the takeover, and the ComponentDefinition is awaited for up to two minutes. The namespace, the
     TLS files and the ConfigMap with the configuration of an etcd are created if they are missing. Raises ApiError and
-    ModuleError.
+    ModuleError. ``copy`` has the manifest as ``cluster``, and the data of that ConfigMap or None as ``configuration``.
     """
     cluster = copy["cluster"]
     engine = find_engine(database.definition or database.component)

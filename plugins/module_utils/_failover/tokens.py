@@ -22,11 +22,11 @@ _SHORTEST_LIFETIME = 600  # seconds; API servers refuse to create shorter tokens
 
 
 def create_new_tokens(plan: FailoverPlan) -> dict[str, str]:
-    """Return a new token for each available context whose token is overdue, or is refused by its API server.
+    """Create and return a token for each available context in which the operator's token is overdue or refused.
 
-    The tokens are keyed by context. A context is available if it responds, is the recorded cluster, and will not be
-    marked after this run. Kubernetes does not store a token, so this changes nothing. A new token gets the lifetime of
-    the old one. In check mode, it only serves to test the operator's rights, and lasts ten minutes.
+    The tokens are keyed by context, and are not stored yet. A context is available if it responds, is the recorded
+    cluster, and will not be marked after this run. A new token gets the lifetime of the old one, but only ten minutes
+    in check mode, where it serves to test the operator's rights.
 
     Raises ModuleError if a token that no longer works cannot be replaced, because the operator would not start. That is
     only a warning for a token that still works, and for a returning context, which failback refuses by itself.
@@ -89,7 +89,7 @@ def _find_refused(plan: FailoverPlan, names: list[str]) -> set[str]:
 def store_new_tokens(plan: FailoverPlan, tokens: Mapping[str, str]) -> bool:
     """Write these tokens, by context, into the operator's Secret, and return whether there were any.
 
-    Check mode writes nothing. Raises ApiError.
+    A line is displayed for each token. Check mode writes nothing. Raises ApiError.
     """
     module = plan.module
     verb = "would renew" if module.check_mode else "renew"

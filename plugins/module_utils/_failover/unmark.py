@@ -154,7 +154,11 @@ def _check(
 
 
 def _require_accepted(plan: FailoverPlan, refusals: Sequence[Finding], result: Mapping[str, Any]) -> None:
-    """Raise ModuleError if a refusal is not accepted, and say in the message what was already written."""
+    """Raise ModuleError if a refusal is not accepted, and say in the message what was already written.
+
+    ``result`` is the module's result so far, which is attached to the error. Its ``changed`` and ``stopped`` say what
+    was written. The command to run next is displayed.
+    """
     refused = select_blocking(refusals, plan.module.spec.accept)
     if refused:
         written = (
@@ -171,7 +175,10 @@ def _require_accepted(plan: FailoverPlan, refusals: Sequence[Finding], result: M
 
 
 def _plan_stand_ins(plan: FailoverPlan, reachable: Mapping[str, Client]) -> StandInPlan:
-    """Plan the stand-in Services for the contexts that stay marked, and the deletion of all other stand-ins."""
+    """Plan the stand-in Services for the contexts that stay marked, and the deletion of all other stand-ins.
+
+    Only the data planes in ``reachable`` that will be unmarked are read. Nothing is written.
+    """
     excluded = (*plan.marked_after, plan.control_plane.context)
     available = {name: client for name, client in reachable.items() if name not in excluded}
     return plan_stand_ins(available, plan.health.databases, plan.marked_after, plan.health.members)
@@ -277,14 +284,19 @@ def _make_patient_sampler(module: Module[FailoverSpec]) -> HealthSampler:
 
 
 def _await_members(module: Module, list_waiting: Callable[[], list[str]], timeout: float) -> list[str]:
-    """Wait until ``list_waiting`` names no member, and return the members that it still names at the timeout."""
+    """Wait until ``list_waiting`` names no member, and return the members that it still names at the timeout.
+
+    The list is empty on success, and a timeout raises no error. ``timeout`` is in seconds. The awaited members are
+    displayed.
+    """
     return wait_until(list_waiting, timeout, module.display, subject="waiting for members", pause=_PAUSE, back_off=True)
 
 
 def _find_absent_voters(sampler: HealthSampler, databases: Databases, contexts: Sequence[str]) -> list[_AbsentVoter]:
     """Ask all members once, and return those in these contexts that do not vote in a quorum.
 
-    A member that does not answer is in the result too. Databases without an engine in this collection are skipped.
+    Each has its ``name`` as ``database pod``, whether it ``has_answered``, and ``is_unknown`` if its cluster has failed
+    to. A member that does not answer is in the result too. Databases without an engine in this collection are skipped.
     """
     sample = sampler.sample(0.0, databases, ControlPlaneProbe("not needed"))
     absent = []
@@ -300,7 +312,11 @@ def _find_absent_voters(sampler: HealthSampler, databases: Databases, contexts: 
 
 
 def _report(plan: FailoverPlan, refusals: Sequence[Finding], orphans: OrphansByContext) -> dict[str, Any]:
-    """Display and return the verdicts, what changed while the contexts were marked, the orphans and the refusals."""
+    """Display the verdicts, the Clusters that changed during the marks, the orphans and the refusals, and return them.
+
+    The result is the module's, with ``changed`` False. It also names the contexts that stay ``marked`` and those to be
+    ``unmarked``, and has the displayed lines as ``table``. ``refused`` says whether a refusal is not accepted.
+    """
     changes = [line for name in plan.to_unmark for line in describe_changes_while_marked(plan, name)]
     lines = format_verdicts(plan.health.verdicts) + changes
     lines += [f"orphan in {context}: {orphan}: {orphan.reason}" for context in orphans for orphan in orphans[context]]

@@ -785,7 +785,10 @@ _KINDS_BY_NAME = {kind.id.partition("=")[0]: kind for kind in KINDS}
 
 
 def find_kind(finding_id: str) -> Kind | None:
-    """Return the kind of the finding with this id, such as ``lease.held=host/1``, or None if there is none."""
+    """Return the entry of this catalog for the id of a finding, or None if there is none.
+
+    Only the part before an equals sign counts, so ``lease.held=host/1`` gives the Kind ``lease.held=ID``.
+    """
     return _KINDS_BY_NAME.get(finding_id.partition("=")[0])
 
 

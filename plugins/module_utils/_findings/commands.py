@@ -53,35 +53,47 @@ REPLACE_CONTROL_PLANE = Command("replace_control_plane")
 
 
 def back_up(database: str) -> Command:
-    """Return the command that takes a backup of a database."""
+    """Return the Command for the playbook ``backup``, which takes a backup of the database ``namespace/name``."""
     return Command("backup", {"kubeblocks_database": database})
 
 
 def repair(database: str) -> Command:
-    """Return the command that repairs the broken members of a database."""
+    """Return the Command for the playbook ``repair``, which repairs the members of the database ``namespace/name``."""
     return Command("repair", {"kubeblocks_database": database})
 
 
 def replace_volume(database: str, member: str) -> Command:
-    """Return the command that gives one member a new volume, and so deletes its data."""
+    """Return the Command for the playbook ``repair`` that gives one member a new volume, and so deletes its data.
+
+    ``database`` is ``namespace/name``, and ``member`` is the name of the member's Pod.
+    """
     return Command("repair", {"kubeblocks_database": database, "repair_new_volumes": member})
 
 
 def compact(database: str) -> Command:
-    """Return the command that frees the space which old versions of keys take in an etcd."""
+    """Return the Command for the playbook ``repair`` that frees the space of old versions of keys in an etcd.
+
+    ``database`` is ``namespace/name``.
+    """
     return Command("repair", {"kubeblocks_database": database, "repair_compact": "true"})
 
 
 def check_restore(database: str) -> Command:
-    """Return the command that shows how a database without a quorum could go on, and changes nothing."""
+    """Return the Command ``restore --check``, which only shows how a database without a quorum could go on.
+
+    ``database`` is ``namespace/name``.
+    """
     return Command("restore", {"kubeblocks_database": database}, is_check=True)
 
 
 def move_leader(database: str, away_from: str) -> Command:
-    """Return the command that moves the leader of a database out of the context ``away_from``."""
+    """Return the Command for the playbook ``switchover`` that moves a leader out of the context ``away_from``.
+
+    ``database`` is ``namespace/name``.
+    """
     return Command("switchover", {"kubeblocks_database": database, "switchover_avoid": away_from})
 
 
 def delete_database(database: str) -> Command:
-    """Return the command that deletes a database with all its data."""
+    """Return the Command for the playbook ``uninstall`` that deletes the database ``namespace/name`` with its data."""
     return Command("uninstall", {"uninstall_level": "databases", "uninstall_databases": database})

@@ -57,7 +57,10 @@ class LoginWatch:
         self._first_seen: dict[tuple[int, str], float] = {}  # (process ID, transaction) -> monotonic time
 
     def end_delayed_logins(self, session: Session) -> None:
-        """End the logins that an earlier call first saw more than 30 seconds ago. Raises ServerError."""
+        """End the logins that an earlier call first saw more than 30 seconds ago. Raises ServerError.
+
+        Call this repeatedly: each call remembers the logins that are in progress, so the first call ends none.
+        """
         now = time.monotonic()
         self._first_seen = {login: self._first_seen.get(login, now) for login in session.query(_LIST_LOGINS)}
         for (pid, _transaction), began in self._first_seen.items():

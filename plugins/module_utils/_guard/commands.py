@@ -156,7 +156,10 @@ def _ask_all(questions: Mapping[str, Callable[[], str]], seconds: float) -> dict
 
 
 def _describe_container() -> MemberReport:
-    """Return a report with the facts of this container, such as its name, its free space and whether it is held."""
+    """Return a report with the facts of this container, such as its name, its free space and whether it is held.
+
+    A member is held while a playbook keeps its server from starting. Neither Patroni nor PostgreSQL is asked.
+    """
     names = {name.strip() for name in places.read_processes("comm").values()}
     is_held = STOP.exists()
     copy_error = ""
@@ -246,10 +249,11 @@ def report(seconds: str, queries: str) -> None:
 
 
 def _log_in(user: str, **address: Any) -> Any:
-    """Connect to PostgreSQL as this account with each of its passwords, and return the first connection.
+    """Connect to PostgreSQL as ``user``, trying its passwords in turn, and return the first connection that works.
 
-    This uses the settings of a normal client, because PgBouncer refuses those of ``_connect``. Raises the error of
-    psycopg2 if the last password fails too.
+    ``address`` has further parameters for psycopg2, such as ``host`` and ``port``. This uses the settings of a normal
+    client, because PgBouncer refuses those of ``_connect``. Raises the error of psycopg2 if the last password fails
+    too.
     """
     import psycopg2
 
@@ -306,10 +310,11 @@ def _read_certificates() -> list[str]:
 
 
 def inspect(seconds: str, queries: str) -> None:
-    """Print a report with all that ``status`` needs: also the open ports, the certificates and the state of archiving.
+    """Print the report of this member with its open ports, its certificates and the state of archiving, for ``status``.
 
-    This is one command because starting a command in a Pod takes longer than any of these parts. The arguments are
-    those of ``report``.
+    Patroni and the guard get ``seconds`` for their answers. ``queries`` is a JSON object that maps names to SQL
+    queries, whose values are in the report too. This is one command because starting a command in a Pod takes longer
+    than any of these parts.
     """
     found = _make_report(float(seconds), json.loads(queries))
     found = replace(found, open_ports=_find_open_ports(_REACH_SECONDS), certificates=_read_certificates())
@@ -322,7 +327,7 @@ def inspect(seconds: str, queries: str) -> None:
 def probe(*apis: str) -> None:
     """Print a report that also says which of the other members and of these API servers this member reaches.
 
-    Each argument is ``CONTEXT,URL``.
+    Each argument is the text ``CONTEXT,URL`` for one API server. Any HTTP response within two seconds counts.
     """
     servers = dict(each.split(",", 1) for each in apis)
     urls = {context: f"{url}/livez" for context, url in servers.items()}
@@ -414,8 +419,8 @@ def run_sql(database: str = "postgres") -> None:
 def send(method: str, path: str, seconds: str) -> None:
     """Send a request to the local Patroni, with one line of standard input as its body.
 
-    Prints the body of the response, and its HTTP status in the last line. Prints nothing if the connection fails, or
-    times out after ``seconds``.
+    ``method`` is an HTTP method, and ``path`` has no leading slash. Prints the body of the response, and its HTTP
+    status in the last line. Prints nothing if the connection fails, or times out after ``seconds``.
     """
     headers = {"Authorization": make_authorization()}
     with suppress(OSError, HTTPException):
@@ -426,10 +431,11 @@ def send(method: str, path: str, seconds: str) -> None:
 
 
 def make_hold_command(*last: str) -> list[str]:
-    """Return a command that lets the poolers pause before a primary stops, and waits until they have paused.
+    """Return the words of a psql command that asks the poolers to pause, for a primary that is about to stop.
 
-    See pooler.py. The command uses psql, which starts fast, because clients wait for it. ``last`` are further SQL
-    statements, which run at the end.
+    Nothing is run here. The command notifies the poolers, and waits up to three seconds for the advisory lock that each
+    releases when it has paused. It first ends the sessions of other users with that lock. ``last`` are further SQL
+    statements, which run at the end. psql is used because it starts fast.
     """
     statements = (
         f"SET statement_timeout = '{HOLD_SECONDS}s'; SET synchronous_commit = local; SET search_path = pg_catalog",
@@ -487,7 +493,12 @@ def pausing_poolers(seconds: int) -> Iterator[None]:
 
 
 def stop_primary(method: str, path: str, seconds: str) -> None:
-    """Let the poolers pause, and send Patroni a request that stops the primary, in the same way as ``send``."""
+    """Make a checkpoint, let the poolers pause, and send the local Patroni a request that stops the primary.
+
+    As in ``send``, the body is one line of standard input, ``path`` has no leading slash, and the response is printed
+    with its HTTP status. ``seconds`` limits both the checkpoint and the request. The poolers go on at once if the
+    primary still runs afterwards.
+    """
     with pausing_poolers(int(float(seconds))):
         send(method, path, seconds)
 
@@ -502,7 +513,10 @@ def hold() -> None:
 
 
 def try_copy(primary: str) -> None:
-    """Open a replication connection from this member to the primary, and fail if the primary does not accept it."""
+    """Check that this member could copy the member ``primary``, by opening and closing a replication connection.
+
+    Nothing is copied or printed. Raises the error of psycopg2 if the replicator cannot log in there.
+    """
     _log_in("replicator", host=places.get_host(primary), replication="true").close()
 
 

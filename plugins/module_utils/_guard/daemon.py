@@ -111,7 +111,7 @@ class Guard:
     def check_its_certificate(self) -> None:
         """Make Patroni and PostgreSQL reload if one of them shows another certificate than the mounted file has.
 
-        The check waits until Patroni answers, because a server that does not listen yet may have read the old
+        Nothing happens while Patroni does not answer, because a server that does not listen yet may have read the old
         certificate already.
         """
         certificate = CERTIFICATE.read_text()
@@ -161,7 +161,11 @@ class Guard:
         self._update_routes()
 
     def adjust(self) -> None:
-        """Let the member act on the latest states of all members, and then update the routes for the proxies."""
+        """Let the member take its next step in the election, and then update the routes for the proxies.
+
+        The step is to finish a promotion, to cast a first vote, to lead, or to follow the elected primary. A standby
+        without a primary first asks the other guards once more for their states.
+        """
         own = self.member.describe()
         if own.role in election.STANDBYS and not own.has_primary:
             self.peers.ask_again()  # a failover waits twice for the news of the other replica
@@ -173,6 +177,7 @@ class Guard:
     def help_standby(self) -> None:
         """Restart or copy a standby that is blocked, but only if etcd says now that Patroni is not paused.
 
+        A standby is blocked if it has neither streamed nor replayed for over two seconds, although there is a primary.
         A person who has paused Patroni may be working on this data. And a Patroni that is paused, or has no etcd, would
         not start the server again. This step has a thread of its own, because no vote may wait for etcd.
         """
@@ -202,8 +207,8 @@ class Guard:
         """Restart Patroni when four calls in a row have found its main loop stuck. PostgreSQL keeps running.
 
         Patroni waits for ever for the answer of a server that has frozen, because the kernel there keeps the connection
-        alive. The liveness probe would end the whole container, and a minute later. A member that works is spared the
-        cost of this question, and a copy or a rewind may finish first.
+        alive. The liveness probe would end the whole container, and a minute later. Patroni is not asked while the
+        member works, nor while it has no whole data, as during a copy or a rewind.
         """
         is_stuck = not self.is_calm() and self.member.server.seen.role != election.EMPTY and patroni_api.is_stuck()
         self._stuck_checks = self._stuck_checks + 1 if is_stuck else 0
@@ -241,9 +246,10 @@ class Guard:
             return route in self._routes
 
     def choose_pause(self) -> float:
-        """Return the seconds until the guard's next step, which are fewer while something is amiss.
+        """Return the seconds until the guard's next step: 0.25 on a primary and 1 on a replica that work, else 0.08.
 
-        A guard whose database works should cost next to nothing.
+        A primary works while its commits are confirmed, and a replica while it streams from a primary whose guard
+        answers. A guard whose database works should cost next to nothing.
         """
         own = self.member.describe()
         if own.role == election.PRIMARY:
@@ -287,7 +293,10 @@ def _restart_patroni(reason: str) -> None:
 
 @lru_cache(maxsize=1)
 def _measure(guard: Guard, _second: int) -> bytes:
-    """Return the body for ``GET /metrics``, which is computed once a second however often strangers ask."""
+    """Return the body for ``GET /metrics``, which is computed once a second however often strangers ask.
+
+    ``_second`` is the present second, and only serves as the key of the cache.
+    """
     of_members = metrics.measure_members(guard.member.describe(), guard.list_heard())
     of_container = metrics.measure_container(has_backups=MEMBER_VARIABLE in os.environ)
     return metrics.format_samples([*of_members, *of_container]).encode()

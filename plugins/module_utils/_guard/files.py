@@ -49,7 +49,10 @@ def lock_starts() -> Iterator[None]:
 
 
 def allow_many_files() -> None:
-    """Raise this process's limit of open files. A container can begin with 1024, and each connection needs one."""
+    """Raise this process's limit of open files to 65,536, or to the hard limit if that is lower.
+
+    A container can begin with 1024, and each connection needs one.
+    """
     most = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
     resource.setrlimit(resource.RLIMIT_NOFILE, (min(most, 2**16), most))
 
@@ -135,6 +138,9 @@ def allow_streaming(primary: str) -> None:
 
 
 def _make_line(primary: str, account: str) -> str:
-    """Return the line of a libpq password file that lets this account connect to this primary only."""
+    """Return the line of a libpq password file that lets this account connect to this primary only.
+
+    The line is ``HOST:*:*:ACCOUNT:PASSWORD`` with a newline. ``primary`` is the name of a member.
+    """
     password = get_password(account).replace("\\", "\\\\").replace(":", "\\:")
     return f"{get_host(primary)}:*:*:{account}:{password}\n"

@@ -33,9 +33,9 @@ _RESTARTS = {signal.SIGUSR1, signal.SIGUSR2}
 def _start(module: str) -> int:
     """Start a module of this package as a program in its own process group, and return its process ID.
 
-    All programs but the guard get ``PGPASSFILE``, the file in which Patroni finds the passwords that the guard allows.
-    They do not get libpq's variables for TLS: Patroni has its own settings for TLS, and the subscriptions of users must
-    not inherit ours.
+    ``module`` is a dotted name within the package, such as ``backup.schedule``. All programs but the guard get
+    ``PGPASSFILE``, the file in which Patroni finds the passwords that the guard allows. They do not get libpq's
+    variables for TLS: Patroni has its own settings for TLS, and the subscriptions of users must not inherit ours.
     """
     unverified = {name: value for name, value in os.environ.items() if name not in VERIFIED}
     variables = dict(os.environ) if module == _GUARD else {**unverified, "PGPASSFILE": str(COPY_PASSWORD)}

@@ -103,7 +103,8 @@ KEEP_PLACE = "kubeblocks.backup_place"
 def list_siblings(pod: str) -> list[str]:
     """Return the names of all three members of this Pod's database, including the Pod itself.
 
-    The names follow from that of the Pod, because Patroni's own list lacks the members that are away.
+    For ``db-postgresql-1``, they are ``db-postgresql-0``, ``db-postgresql-1`` and ``db-postgresql-2``. The names follow
+    from that of the Pod, because Patroni's own list lacks the members that are away.
     """
     return [f"{pod.rpartition('-')[0]}-{ordinal}" for ordinal in range(MEMBERS)]
 
@@ -130,7 +131,7 @@ def get_name() -> str:
 
 
 def get_host(member: str) -> str:
-    """Return the DNS name of a member's Service, or of another Service in the namespace of this Pod."""
+    """Return ``MEMBER.NAMESPACE.svc``, the DNS name of a member's Service or of another one in this Pod's namespace."""
     return f"{member}.{os.environ['NAMESPACE']}.svc"
 
 

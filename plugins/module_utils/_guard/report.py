@@ -49,15 +49,16 @@ class MemberReport:
 
 
 def format_report(report: MemberReport) -> str:
-    """Return the line of output that ``read_report`` reads."""
+    """Return a member report as one line for ``read_report``: the word ``report``, then its fields in JSON."""
     return _PREFIX + json.dumps({"version": VERSION, **asdict(report)})
 
 
 def read_report(output: str) -> MemberReport | None:
-    """Return the record in the output of a command, or None if there is none, or if a field has the wrong type.
+    """Return the last member report in a command's output, or None if there is none, or a field has the wrong type.
 
-    The output comes from a data plane, so the texts in the record must still be cleaned before they are shown. Raises
-    VersionError if the record has another version.
+    The report is a line that begins with the word ``report``. Unknown fields are ignored. The output comes from a data
+    plane, so the texts in the report must still be cleaned before they are shown. Raises VersionError if the report has
+    another version.
     """
     lines = [line for line in output.split("\n") if line.startswith(_PREFIX)]
     try:

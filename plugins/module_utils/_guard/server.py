@@ -202,7 +202,10 @@ class Server:
         return None
 
     def _query_role(self, *, is_primary: bool) -> _StandbyRow | _PrimaryRow:
-        """Run the statement that observes a standby or a primary, whichever the server is, and return its row."""
+        """Run the statement that observes a standby or a primary, whichever the server is, and return its row.
+
+        ``is_primary`` says that the server is known to be a primary, so the statement for a standby is not tried first.
+        """
         if not is_primary:
             row = _StandbyRow(*self._session.query("EXECUTE observe_standby")[0])
             if row.is_in_recovery:
@@ -225,7 +228,10 @@ class Server:
         )
 
     def _describe_primary(self, run: str, row: _PrimaryRow, earlier: Observation) -> Observation:
-        """Turn the answer of a primary into an observation, and pass its WAL positions to the progress meter."""
+        """Turn the answer of a primary into an observation, and pass its WAL positions to the progress meter.
+
+        If ``earlier``, the last observation of this run, is not that of a primary, the meter begins again.
+        """
         position = Position(int(row.timeline, 16), parse_lsn(row.flushed))
         forks = earlier.forks
         if earlier.role != PRIMARY:
@@ -331,9 +337,9 @@ class Server:
         raise ServerError("PostgreSQL does not answer")
 
     def prepare_database(self) -> bool:
-        """Set the passwords for replication and the synchronous standbys in a new database, without a time limit.
+        """Set the passwords of the replicator and the rewinder, and ``synchronous_standby_names``, in a new database.
 
-        Returns False if Patroni has to create its roles first. See ``Session.prepare_database``.
+        Returns False, and changes nothing, if Patroni has to create its roles first. This has no time limit.
         """
         return self._worker.submit(self._session.prepare_database).result()
 
@@ -393,7 +399,7 @@ def _open_in_place(path: str, _flags: int) -> int:
 
 
 def _end_receivers() -> bool:
-    """End the WAL receivers that exist now. Return False if one does not end in time."""
+    """Send SIGTERM to the WAL receivers that exist now, and return whether all have ended within a second."""
     receivers = {*find_processes("walreceiver")}
     for pid in receivers:
         with suppress(ProcessLookupError):

@@ -21,7 +21,11 @@ class ServerError(Exception):
 
 
 def _connect(**options: str) -> Any:
-    """Connect to the local PostgreSQL as the superuser, in a session whose commits wait for no replica."""
+    """Connect to the local PostgreSQL as the superuser, in a session whose commits wait for no replica.
+
+    Returns a connection of psycopg2 that commits each statement at once. ``options`` are further parameters of the
+    connection, such as ``dbname``.
+    """
     import psycopg2  # the image has it, and the Ansible host does not
 
     own = "-c search_path=pg_catalog -c synchronous_commit=local -c statement_timeout=0 -c log_statement=none"

@@ -39,7 +39,11 @@ def load_server_context() -> ssl.SSLContext:
 
 @lru_cache(maxsize=4)
 def _make_client_context(trusted: str, own: str = "") -> ssl.SSLContext:
-    """Build and cache a client context that trusts these CAs, and with ``own`` has the certificate for etcd."""
+    """Build and cache a client context that trusts the CAs in the PEM text ``trusted``.
+
+    If ``own`` is not empty, the context also has the mounted client certificate for etcd. ``own`` is the content of
+    that file, and serves as a key of the cache.
+    """
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     context.load_verify_locations(cadata=trusted)
     if own:

@@ -219,7 +219,7 @@ def _try_server(server: _Server, request: Request) -> dict[str, Any]:
 
 
 def _write_missing_files(files: Mapping[str, str]) -> None:
-    """Create those of these files that do not exist, each with its content, and readable only by its owner."""
+    """Create each file that does not exist yet, readable only by its owner. ``files`` maps paths to contents."""
     for name, content in files.items():
         path = Path(name)
         if not path.exists():

@@ -50,8 +50,9 @@ def renew_reserve() -> None:
 def say_own_transactions(history: str) -> None:
     """Print the position after which this member has transactions that a primary lacks, or ``none``.
 
-    The position is ``TIMELINE.LSN`` with a hexadecimal LSN, such as ``3.5000060``. ``history`` is a JSON list with the
-    timeline of that primary, and the positions at which its earlier timelines end.
+    The position is ``TIMELINE.LSN`` with a hexadecimal LSN, such as ``3.5000060``. ``history`` is the JSON text
+    ``[TIMELINE, [[TIMELINE, LSN], ...]]``, with the timeline of that primary, and the positions at which its earlier
+    timelines end.
     """
     timeline, forks = json.loads(history)
     position = wal_files.find_own_transactions(timeline, [Position(*each) for each in forks])

@@ -272,7 +272,9 @@ def skip_timelines(number: int) -> None:
 
 
 def restore_partial_segments(forks: Sequence[Position]) -> None:
-    """Give a primary back the segments in which a timeline both begins and ends.
+    """Copy a primary's ``.partial`` files back to their segment names, where a timeline both begins and ends in one.
+
+    ``forks`` is the history of the primary's timeline. The copies are not archived.
 
     A promotion renames the last segment of the old timeline to ``.partial``. But the WAL sender reads the end of the
     timeline before from just that file, so a replica that is a little behind could never stream.
@@ -291,7 +293,11 @@ def restore_partial_segments(forks: Sequence[Position]) -> None:
 
 
 def _complete_first_segment(timeline: int) -> None:
-    """Copy the WAL before the fork from the older timeline, if the first segment of this one has holes there."""
+    """Copy the WAL before the fork from the older timeline, if the first segment of this one has holes there.
+
+    The segment file of ``timeline`` is changed in place, and nothing but zeros is overwritten. Nothing happens if the
+    file of either timeline is missing.
+    """
     forks = read_forks(timeline)
     if not forks:
         return

@@ -44,8 +44,8 @@ class MembersState:
     def is_settled(self) -> bool:
         """Return whether KubeBlocks has finished changing the database, according to the phase of its Cluster.
 
-        With unavailable members, or with Pods that it did not create, KubeBlocks may never report Running. Then
-        Updating counts as finished too. The result is False if the phase is unknown.
+        That is so in the phase Running. With unavailable members, or with Pods that it did not create, KubeBlocks may
+        never report Running, so Updating counts too. The result is False if the phase is unknown.
         """
         return self.phase == "Running" or bool((self.unavailable or self.others) and self.phase == "Updating")
 
@@ -118,13 +118,13 @@ def _read_control_plane(contexts: Contexts, spec: DatabaseSpec) -> tuple[Any, li
 def check_members(module: Module, spec: MembersSpec, known: MembersState | None = None) -> dict[str, Any]:
     """Check whether the members form one healthy database, once or, with the option ``wait``, until they do.
 
-    A line is displayed whenever the problems change. ``spec`` and the result are those of the module
-    ``database_members_info``. A timeout raises no error: the result then has ``problems``, and ``healthy`` is false. If
-    only the Cluster's phase is missing, that is a problem for Updating, and otherwise a warning. Alarms of the engine
-    count as problems, but are not waited for. The engine's warnings, and Pods that only have the labels of a member,
-    are shown as warnings. Check mode does not wait.
+    ``spec`` are the options of the module ``database_members_info``. The result has ``healthy``, ``problems``,
+    ``members``, ``unavailable_members``, ``phase`` and the seconds ``waited``. A timeout raises no error, and check
+    mode does not wait. ``known`` is a state that the caller has just read, which then serves as the first one.
 
-    ``known`` is a state that the caller has just read, which then serves as the first one.
+    Changes of the problems are displayed, and so are warnings of the engine and about Pods that are no members. Alarms
+    count as problems, but are not waited for. If only the Cluster's phase is still awaited at the end, that is a
+    problem for Updating, and otherwise a warning.
     """
     is_waiting = spec.wait and not module.check_mode
     states: list[MembersState] = []

@@ -77,7 +77,7 @@ class HealthReport:
         return [name for name in self.verdicts if name not in responding]
 
     def assume_dead(self, dead: Sequence[str]) -> HealthReport:
-        """Return the report as it would be if these contexts and their members were dead, for a simulation."""
+        """Return a copy of the report in which these contexts are DEAD and their members are lost, for a simulation."""
         assumed = rules.Verdict(rules.Health.DEAD, "it is assumed to be dead")
         verdicts = {context: assumed if context in dead else verdict for context, verdict in self.verdicts.items()}
         members = {key: [assume_lost(member, dead) for member in listed] for key, listed in self.members.items()}
@@ -103,7 +103,7 @@ class HealthReport:
 
 
 def require_long_observation(spec: HealthSpec) -> None:
-    """Raise ModuleError if the options ``window`` and ``samples`` are too small for a verdict."""
+    """Raise ModuleError if the option ``window`` is below 10 seconds, or the option ``samples`` is below 3."""
     problem = rules.find_short_observation(spec.window, spec.samples)
     if problem:
         raise ModuleError(
@@ -164,7 +164,10 @@ def _take_samples(
 
 
 def _get_pause(spec: HealthSpec) -> float:
-    """Return the seconds between the starts of two samples, so that the samples fill the window."""
+    """Return the seconds between the starts of two samples, so that the samples fill the window.
+
+    That is ``window / (samples - 1)``, or the whole window for a single sample.
+    """
     window: float = spec.window
     gaps: int = max(1, spec.samples - 1)
     return window / gaps
@@ -180,9 +183,8 @@ def is_complete(
 ) -> bool:
     """Return whether a health check has taken enough samples, over enough seconds, to end.
 
-    ``samples`` and ``seconds`` say how much has been observed so far, and ``min_samples`` and ``window`` how much is
-    needed. If a verdict changed on the way, for example right after a failure, sampling continues until that verdict
-    has been stable for a whole window, but not for more than two windows.
+    ``samples`` and ``seconds`` say how much has been observed so far. They must reach ``min_samples`` and ``window`` if
+    every verdict has lasted that long, and otherwise twice as much, as after a failure during the check.
     """
     windows = 1 if all(is_stable(verdict, window, min_samples) for verdict in verdicts) else 2
     return seconds >= windows * window and samples >= windows * min_samples

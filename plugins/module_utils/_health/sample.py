@@ -57,7 +57,8 @@ class HealthSample(Sample):
 def get_sample_timeout(databases: Databases, contexts: Contexts) -> float:
     """Return the seconds that one health sample of all clusters may take.
 
-    A sample gets more time if ``request_timeout`` is raised, or a cluster has more members than can be queried at once.
+    That is 6 seconds, plus what ``request_timeout`` has above 3. The cluster with the most members adds 3 seconds for
+    each further round of 16 members.
     """
     members = [sum(len(each.members_in(context)) for each in databases.supported) for context in contexts]
     rounds = math.ceil(max([1, *members]) / _MAX_CONCURRENT)
@@ -65,12 +66,15 @@ def get_sample_timeout(databases: Databases, contexts: Contexts) -> float:
 
 
 def _get_round_timeout(contexts: Contexts) -> float:
-    """Return the seconds for one round of queries to members, which grow with a long ``request_timeout``."""
+    """Return the seconds for one round of queries to members: 6, plus what ``request_timeout`` has above 3."""
     return SAMPLE_TIMEOUT + max(0.0, contexts.timeout - _INCLUDED_REQUEST_SECONDS)
 
 
 def _get_command_timeout(contexts: Contexts) -> float:
-    """Return the seconds that a command in a Pod may take, leaving one second of the round for other requests."""
+    """Return the seconds that a command in a Pod may take: 5, plus what ``request_timeout`` has above 3.
+
+    That leaves one second of a round of queries for other requests.
+    """
     return _get_round_timeout(contexts) - 1
 
 
@@ -101,9 +105,10 @@ class HealthSampler:
             return Databases([guess for each in self.spec.databases for guess in guess_databases(each).values()])
 
     def use_recorded_servers(self) -> None:
-        """Let Pods query the API servers at their recorded addresses, unless the inventory has other addresses.
+        """Give each of the sampler's contexts that has no ``server`` its address from the record of contexts.
 
-        ``Contexts.use_recorded_servers`` gives the reason. Nothing changes if the control plane does not respond.
+        Pods query that address, because they may not reach the one that this host uses. Nothing changes if the control
+        plane does not respond.
         """
         with suppress(ApiError, KeyError):  # without a control plane there is no record
             client = self.clients[self.contexts.control]
@@ -239,7 +244,10 @@ def _belongs_to(pod: Mapping[str, Any], database: Database) -> bool:
 
 
 def _interleave_databases(pods: Sequence[tuple[Database, str]]) -> list[tuple[Database, str]]:
-    """Sort Pods so that the first Pod of every database comes first, then the second of each, and so on."""
+    """Sort Pods so that the first Pod of every database comes first, then the second of each, and so on.
+
+    Each entry is a database and the name of a Pod. The result is a new list, which otherwise keeps the order.
+    """
     counts: Counter[str] = Counter()
     ranked = []
     for database, name in pods:
@@ -251,7 +259,9 @@ def _interleave_databases(pods: Sequence[tuple[Database, str]]) -> list[tuple[Da
 def _explain_error(problem: Exception, answer: Mapping[str, Any] | None) -> str:
     """Return a message that says why the result of a context is missing or incomplete.
 
-    ``answer`` has what was read before the error, and is None if the API server returned nothing.
+    ``answer`` has what was read before the error. If it is None, the API server returned nothing, and the message is
+    the reason of ``problem``. Otherwise it says that the API server responds, and how many of the ``queried`` members
+    gave ``views``, or why none did.
     """
     reason = str(getattr(problem, "reason", problem))
     if answer is None:

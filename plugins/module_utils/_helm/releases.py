@@ -65,7 +65,8 @@ class RenderedCharts:
 def get_supported_helm(kubernetes_core: str) -> HelmVersions:
     """Return the range of helm versions that a version of the collection kubernetes.core supports.
 
-    The range is the lowest supported and the first unsupported version, each as major and minor number.
+    The range is the lowest supported and the first unsupported version: ``((3, 17), (5, 0))`` from kubernetes.core 6.4
+    on, and ``((3, 17), (4, 0))`` before.
     """
     return _HELM_4 if parse_minor(kubernetes_core) >= (6, 4) else _HELM_3
 
@@ -80,10 +81,12 @@ def render_charts(
 ) -> RenderedCharts:
     """Render charts for a namespace with ``helm template``, without contacting a cluster.
 
-    Each chart has ``ref``, and optionally ``version``, ``repo``, ``release`` and ``values``. Failures are not raised,
-    but listed in the ``problems`` of the result. A version of helm outside ``supported`` is such a problem too. A chart
-    that fails has no entry in ``manifests``. If helm cannot be run, that is the only problem, and there are no
-    manifests.
+    ``helm`` is the name or path of the binary. Each chart has ``ref``, and optionally ``version``, ``repo``,
+    ``release`` and ``values``.
+
+    The result has a YAML text in ``manifests`` for each chart that was rendered. Failures are not raised, but listed in
+    its ``problems``, each with ``kind``, ``what`` and ``message``. A version of helm outside ``supported`` is such a
+    problem too, but the charts are still rendered.
     """
     if shutil.which(helm) is None:
         return RenderedCharts([{"kind": "helm", "what": helm, "message": f"{helm}: command not found"}])
@@ -114,8 +117,9 @@ def run_helm(
 ) -> subprocess.CompletedProcess[str]:
     """Run a helm command with ``values`` on its standard input, and return the process whatever its exit code.
 
-    ``settings`` are additional environment variables. Raises OSError if helm cannot be started, and TimeoutExpired
-    after HELM_TIMEOUT seconds.
+    ``command`` must begin with the helm binary. ``values`` are the values of a chart, which helm gets as JSON if the
+    command has ``--values -``. ``settings`` are additional environment variables. Raises OSError if helm cannot be
+    started, and TimeoutExpired after HELM_TIMEOUT seconds.
     """
     # run_command of AnsibleModule does not exist in action plugins, and has no timeout.
     return subprocess.run(  # pylint: disable=ansible-bad-function
@@ -132,7 +136,9 @@ def run_helm(
 def run_helm_in(client: Client, command: Sequence[str], values: Mapping[str, Any] | None = None) -> str:
     """Run a helm command against the cluster of this client, and return its standard output.
 
-    Raises ModuleError if this process may not write any more, or if helm cannot be run or fails.
+    ``command`` must begin with the helm binary. ``values`` are the values of a chart, which helm gets on its standard
+    input if the command has ``--values -``. The client's kubeconfig and context are set in the environment. Raises
+    ModuleError if this process may not write any more, or if helm cannot be run or fails.
     """
     check_write()
     settings = {"KUBECONFIG": str(client.config.kubeconfig), "HELM_KUBECONTEXT": client.config.context}
@@ -156,7 +162,11 @@ def _read_helm_version(helm: str) -> str:
 
 
 def _make_template_command(helm: str, chart: Mapping[str, Any], namespace: str) -> Sequence[str]:
-    """Return the command ``helm template`` for one chart, which reads the values from its standard input."""
+    """Return the command ``helm template`` for one chart, which reads the values from its standard input.
+
+    The result is a list of words that begins with ``helm``, the binary. ``chart`` has ``ref``, and optionally
+    ``release``, ``version`` and ``repo``.
+    """
     command = [helm, "template", chart.get("release") or "release", chart["ref"], "--namespace", namespace]
     command += ["--values", "-"]
     command += ["--version", chart["version"]] if chart.get("version") else []
@@ -167,7 +177,8 @@ def _make_template_command(helm: str, chart: Mapping[str, Any], namespace: str) 
 def unpack_chart(chart: Mapping[str, Any], folder: Path) -> None:
     """Write the chart from Helm's record of a release into a directory that helm can read.
 
-    Raises ModuleError if a file of the chart would be outside the directory.
+    ``chart`` is the field ``chart`` of that record, and ``folder`` must exist. Raises ModuleError if a file of the
+    chart would be outside the directory.
     """
     (folder / "Chart.yaml").write_text(json.dumps(chart["metadata"]))
     (folder / "values.yaml").write_text(json.dumps(chart.get("values") or {}))
@@ -258,12 +269,12 @@ def list_outdated(client: Client, namespace: str, charts: Sequence[Mapping[str, 
 
 
 def _is_same_chart(recorded: Mapping[str, Any], ref: str, version: str | None) -> bool:
-    """Return whether the chart in Helm's record of a release is the chart that ``ref`` names.
+    """Return whether ``recorded``, the chart in Helm's record of a release, is the chart that ``ref`` names.
 
-    A published version never changes, so only its name and ``version`` are compared. A URL never counts as the same
-    chart, except with ``oci://``. The files in a directory can change, so they are compared, but a new file outside of
-    ``templates`` is not noticed. Helm does not record the files of subcharts, so a directory with subcharts never
-    counts as the same chart. Raises OSError for a local archive, or if a file is missing.
+    For a published chart, given by its name or with ``oci://``, only the name and ``version`` are compared. For a
+    directory, the files are compared, but a new file outside of ``templates`` is not noticed. Any other URL never
+    counts as the same chart, nor does a directory with subcharts, whose files Helm does not record. Raises OSError for
+    a local archive, or if a file is missing.
     """
     folder = Path(ref).expanduser()
     metadata = recorded["metadata"]
@@ -309,7 +320,10 @@ def clear_unfinished(client: Client, record: Mapping[str, Any]) -> None:
 
 
 def _set_status(client: Client, record: Mapping[str, Any], status: str, **values: Any) -> None:
-    """Set the status in Helm's record of one revision, and add ``values`` to the user's values in that record."""
+    """Set the status in Helm's record of one revision, and add ``values`` to the user's values in that record.
+
+    ``record`` is an entry from ``list_releases``. The Secret of that revision is read, and written back to the cluster.
+    """
     release = read_release(client, record["namespace"], record["secret"])
     release["info"]["status"] = status
     release["config"] = {**(release.get("config") or {}), **values}
@@ -326,8 +340,8 @@ def _find_containers(value: Any) -> Iterator[Body]:
 def _select_releases(releases: Sequence[Body], versions: Collection[str]) -> list[Body]:
     """Return those of the ``releases`` of ComponentVersions whose ``serviceVersion`` is one of ``versions``.
 
-    These are not Helm releases. An empty version selects the newest one, as it does in KubeBlocks. A version that is
-    not offered is ignored.
+    These are not Helm releases. The version "" selects the newest one, as it does in KubeBlocks. A version that is not
+    offered is ignored.
     """
     offered = [each["serviceVersion"] for each in releases]
     newest = max(offered, key=lambda version: [*map(int, re.findall(r"\d+", version))], default="")

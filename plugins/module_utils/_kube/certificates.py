@@ -263,7 +263,7 @@ def join_certificates(*texts: str) -> str:
 
 
 def find_first_expiry(text: str) -> float:
-    """Return when the first of the certificates in a PEM text expires, in seconds since the epoch.
+    """Return the earliest expiry among the certificates in a PEM text, in seconds since the epoch.
 
     The result is 0 if the text has no certificates, or if they cannot be read.
     """
@@ -304,12 +304,18 @@ def read_common_name(certificate: bytes) -> str:
 
 
 def normalize_name(text: str) -> str:
-    """Return a host name or an IP address in canonical form, to compare it with the result of ``read_names``."""
+    """Return a host name or an IP address in canonical form, to compare it with the result of ``read_names``.
+
+    A name gets lower case and loses a final dot, and an IPv6 address gets its shortest form.
+    """
     return str(_make_general_name(text.lower().rstrip(".")).value)
 
 
 def get_days_left(certificate: bytes) -> float | None:
-    """Return the days until a PEM certificate expires, or None if it cannot be parsed."""
+    """Return the days until the first certificate in a PEM text expires, or None if it cannot be parsed.
+
+    The result has a fraction, and is negative after the expiry.
+    """
     try:
         return (x509.load_pem_x509_certificate(certificate).not_valid_after_utc - _now()).total_seconds() / 86400
     except (NameError, ValueError):

@@ -87,7 +87,7 @@ class Client:
 
     @property
     def context(self) -> str:
-        """Return the name that the context has in KubeBlocks, which messages use too."""
+        """Return the name that the context has in KubeBlocks, or else its name in the kubeconfig, as messages do."""
         return self.config.operator_name or self.config.context
 
     @property
@@ -229,7 +229,11 @@ class Client:
         return self._request_object("patch", path, body=body, query=query, content_type=APPLY_PATCH)
 
     def patch(self, path: str, body: Any, content_type: str = MERGE_PATCH, *, dry_run: bool = False) -> Any:
-        """Patch the object at an API path, by default with a JSON merge patch, and return the resulting object."""
+        """Patch the object at an API path, by default with a JSON merge patch, and return the resulting object.
+
+        ``content_type`` selects another kind of patch, such as JSON_PATCH. A dry run only checks whether the server
+        would accept the patch.
+        """
         query = {"fieldManager": FIELD_MANAGER} | ({"dryRun": "All"} if dry_run else {})
         return self._request_object("patch", path, body=body, query=query, content_type=content_type)
 
@@ -389,7 +393,8 @@ class Client:
 
         ``verb`` is that of Kubernetes, such as ``create`` or ``list``. With ``missing_ok``, HTTP 404 is returned and
         not raised. Before a write, ``_check_write`` may raise ModuleError. After HTTP 404, the request is repeated with
-        a translated path if the cluster turns out to have KubeBlocks 0.9.
+        a translated path if the cluster turns out to have KubeBlocks 0.9. In a reading, a write is not sent, and raises
+        ReadingEndedError.
         """
         method = {"create": "POST", "update": "PUT", "list": "GET"}.get(verb, verb.upper())
         if method != "GET":
@@ -422,7 +427,11 @@ class Client:
         return response
 
     def _send_once(self, method: str, url: str, headers: dict[str, str], body: bytes | None) -> Response:
-        """Send a request and return the response, unless this thread is in a reading that has the response already."""
+        """Send a request, with retries after temporary errors, and return the response even if it is an HTTP error.
+
+        In a reading, the response is remembered, and is returned for the same URL without asking the server again. A
+        request that is sent adds 1 to ``requests``.
+        """
         reading = get_reading()
         key = (self.config.kubeconfig, self.config.context, url, headers["Accept"])
         if reading and key in reading.responses:
@@ -461,7 +470,10 @@ class Client:
             time.sleep(pause)
 
     def _make_connection_error(self, verb: str, path: str, problem: BaseException) -> ApiError:
-        """Return the ApiError for a server that does not respond, or whose certificate is not accepted."""
+        """Turn the exception of a failed connection into an ApiError with a hint, and return it.
+
+        The result is a NoResponseError, unless the cause is that the certificate of the server is not accepted.
+        """
         reason = _find_innermost_reason(problem)
         target = describe_path(path)
         if hint := suggest_certificate_fix(reason):
@@ -472,20 +484,24 @@ class Client:
 
 
 def check_write() -> None:
-    """Raise ModuleError if this process may not change anything any more, because one of WRITE_CHECKS fails."""
+    """Call each function in WRITE_CHECKS, which raises ModuleError if this process may not write any more.
+
+    A run that holds the Lease adds such a function, which fails once the Lease is lost. Without one, nothing happens.
+    """
     for check in WRITE_CHECKS:
         check()
 
 
 def _describe_container(namespace: str, pod: str, container: str) -> str:
-    """Return the words that name a container in an error message."""
+    """Return the words ``Pod <namespace>/<pod> container <container>`` for an error message."""
     return f"Pod {namespace}/{pod} container {container}"
 
 
 def _make_exec_error(context: str, target: str, problem: Exception) -> ApiError:
     """Return the ApiError for a command that could not be started in a container.
 
-    The error gets the API server's own message, which the library hides in the details of a failed handshake.
+    ``target`` names the container in words. If ``problem`` is a failed handshake, the error gets its HTTP status, a
+    hint, and the API server's own message, which the library hides in the details.
     """
     status = int(getattr(problem, "status_code", None) or 0)
     if status:

@@ -86,10 +86,11 @@ _REFUSED = (401, 403)  # responses to a request that is not permitted
 def note_response(client: Client, name: str, responding: set[str]) -> None:
     """Query the API server of this client, and add ``name`` to the set ``responding`` if the server responds.
 
-    A server that refuses a request (HTTP 401 or 403) responds too. A server that tells its version but cannot read from
-    its own etcd does not, and ``name`` is then removed from the set. Raises ApiError if the server does not respond, if
-    there is no valid credential, or if the version is forbidden. In the last two cases ``name`` may have been added all
-    the same.
+    A refusal (HTTP 401 or 403) is a response too. A server that tells its version but cannot read the identity from its
+    own etcd does not count, and ``name`` is then removed from the set.
+
+    Raises ApiError if the server does not respond. A missing credential or a refused request for the version raises it
+    too, but ``name`` may then be in the set.
     """
     try:
         if not client.has_credential:  # ask anonymously first, because the credential plugin may fail or take long
@@ -106,7 +107,7 @@ def note_response(client: Client, name: str, responding: set[str]) -> None:
 
 
 def _require_response(request: Callable[[Client], str], client: Client) -> None:
-    """Send a request, and raise its ApiError unless the API server has only refused the user (401 or 403)."""
+    """Call ``request`` with ``client``, discard its result, and raise its ApiError unless that is HTTP 401 or 403."""
     try:
         request(client)
     except ApiError as problem:
@@ -155,9 +156,9 @@ def get_server_identity(client: Client) -> dict[str, str]:
 def find_recorded_server(client: Client, recorded: Mapping[str, str]) -> str:
     """Return the recorded URL of an API server if it still leads to that cluster from here, else the kubeconfig's.
 
-    ``recorded`` is the cluster's entry in the record of contexts, and may be empty. Different Ansible hosts may know a
-    cluster by different addresses. The operator keeps one of them, because a change restarts the operator. The
-    credential is only sent to the recorded address if the same private CA vouches for that address.
+    ``recorded`` has ``server``, ``ca_hash`` and ``uid`` from the record of contexts, or is empty. If the URLs differ,
+    the identity is read through the recorded one. That sends the credential, so it is only tried if the CA is the same
+    and is private. The recorded URL is preferred because a change restarts the operator.
     """
     own = get_server_identity(client)
     if not recorded or recorded["server"] == own["server"] or recorded["ca_hash"] != own["ca_hash"]:

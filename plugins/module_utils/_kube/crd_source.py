@@ -25,10 +25,10 @@ _SUFFIXES = (".yaml", ".yml", ".json")
 
 
 def read_crd_record(client: Client, namespace: str) -> dict[str, Any]:
-    """Read from a cluster the record of the CRDs that this collection has applied there.
+    """Read the record of the CRDs that this collection has applied in a cluster, from a ConfigMap in ``namespace``.
 
-    The record has ``version`` (see ``get_crd_version``) and ``generations``, the generation of each CRD by its name.
-    The result is empty if there is no record. Raises ApiError.
+    The record has ``version``, the URL of the CRDs or the SHA-256 of their files, and ``generations``, the generation
+    of each CRD by its name. The result is empty if there is no record. Raises ApiError.
     """
     config_map = client.get(f"/api/v1/namespaces/{namespace}/configmaps/{RECORD_CONFIG_MAP}") or {}
     record: dict[str, Any] = json.loads((config_map.get("data") or {}).get("record", "{}"))
@@ -82,7 +82,10 @@ def _is_url(source: str) -> bool:
 
 
 def _read_files(source: str) -> str:
-    """Return the text of a file, or of all YAML and JSON files in a directory, or raise ModuleError."""
+    """Return the text of a file, or of all YAML and JSON files in a directory, sorted and joined by lines ``---``.
+
+    Raises ModuleError if the files cannot be read, or if there is no text.
+    """
     path = Path(source).expanduser()
     try:
         paths = sorted(each for each in path.iterdir() if each.suffix in _SUFFIXES) if path.is_dir() else [path]

@@ -116,7 +116,11 @@ class CredentialPlugin:
         return {"apiVersion": self.settings.get("apiVersion"), "kind": "ExecCredential", "spec": spec}
 
     def _run(self, information: str) -> str:
-        """Run the plugin and return its standard output, or raise _PluginError if it fails or takes too long."""
+        """Run the plugin and return its standard output, or raise _PluginError if it fails or takes too long.
+
+        ``information`` is the JSON text that the plugin gets in ``KUBERNETES_EXEC_INFO``. The plugin is killed after
+        ``timeout`` seconds, but gets at least 10.
+        """
         variables = {entry["name"]: str(entry["value"]) for entry in self.settings.get("env") or []}
         seconds = max(self.timeout, _MIN_TIMEOUT)
         try:
@@ -144,7 +148,11 @@ class CredentialPlugin:
         return output
 
     def _parse(self, output: str) -> dict[str, Any]:
-        """Return the ``status`` of the ExecCredential that the plugin has printed, or raise _PluginError."""
+        """Return the ``status`` of the ExecCredential that the plugin has printed, or raise _PluginError.
+
+        ``output`` must be JSON with the configured ``apiVersion``, and have a token or a client certificate with its
+        key.
+        """
         with suppress(ValueError, KeyError, TypeError, AttributeError):
             answer = json.loads(output)
             status: dict[str, Any] = answer["status"]

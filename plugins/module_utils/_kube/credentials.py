@@ -112,7 +112,7 @@ def read_expiry(client: Client) -> dict[str, Any]:
 
 
 def _choose_authority(seconds_left: Sequence[float]) -> float:
-    """Return the seconds left of the next CA to expire, or of the last one if all have expired.
+    """Return the smallest positive number among the seconds left of several CAs, or the largest if all have expired.
 
     After a rotation, a kubeconfig may still have an expired CA, which does no harm.
     """

@@ -36,7 +36,11 @@ os.environ.update({settings!r})
 
 
 def make_environment() -> dict[str, str]:
-    """Return the environment of this process without the variables that would override the kubeconfig."""
+    """Return the environment of this process without the variables that would override the kubeconfig.
+
+    Those are variables of kubernetes.core and helm, such as ``K8S_AUTH_HOST`` and ``HELM_KUBETOKEN``. The result is a
+    copy, and keeps ``KUBECONFIG``.
+    """
     return {name: value for name, value in os.environ.items() if name not in _NAMES}
 
 

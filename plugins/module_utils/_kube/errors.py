@@ -39,7 +39,10 @@ class ApiError(Exception):
         return bool(_TIMEOUT.search(self.reason))
 
     def format_message(self) -> str:
-        """Return the whole message, with context, action, reason, HTTP status and hint."""
+        """Return the whole message, as ``<context>: cannot <verb> <target>: <reason> (HTTP <status>). <hint>``.
+
+        The status and the hint are left out if there are none.
+        """
         code = f" (HTTP {self.status})" if self.status else ""
         hint = f" {self.hint}" if self.hint else ""
         return f"{self.context}: cannot {self.verb} {self.target}: {self.reason.rstrip('.')}{code}.{hint}"
@@ -73,7 +76,11 @@ class ModuleError(Exception):
 
 
 def make_other_cluster_error(context: str, action: str, expected_uid: str, uid: str) -> ModuleError:
-    """Return the error for an action that is refused because a context now leads to another cluster."""
+    """Return the error for an action that is refused because a context now leads to another cluster.
+
+    ``action`` follows the word "cannot" in the message, such as ``write``. ``expected_uid`` is the identity that the
+    cluster had, and ``uid`` the one that it has now.
+    """
     return ModuleError(
         f"{context}: cannot {action}: this context was cluster {expected_uid or 'unknown'} and is now {uid}. Check "
         "whether it was renamed or rebuilt, then run again."
@@ -81,15 +88,19 @@ def make_other_cluster_error(context: str, action: str, expected_uid: str, uid: 
 
 
 def lacks_credential(status: int, reason: str) -> bool:
-    """Return whether an API server has refused a request because it does not know the user."""
+    """Return whether an API server has refused a request because it does not know the user.
+
+    That is the case for HTTP 401, and for HTTP 403 if the server's message ``reason`` names ``system:anonymous``.
+    """
     return status == 401 or (status == 403 and "system:anonymous" in reason)
 
 
 def suggest_fix(status: int, verb: str, resource: str, reason: str = "") -> str:
     """Return a sentence that says what to do about an error of an API server, or "" if there is no advice.
 
-    ``status`` is the HTTP status, and ``reason`` the server's message. ``verb`` and ``resource`` name the permission
-    that the request needs.
+    ``status`` is the HTTP status, and ``reason`` the server's message. The advice is to renew a missing credential, to
+    raise an exceeded quota, or after another HTTP 403 to grant ``verb`` on ``resource``. A denial by an admission
+    webhook gets none.
     """
     if "denied the request" in reason:  # an admission webhook also responds with 403, and gives the reason
         return ""

@@ -178,9 +178,10 @@ class ExecStream:
 
 
 def parse_exit_code(status: str | bytes) -> tuple[int, str]:
-    """Parse the status that the API server sends at the end of a command into an exit code and a problem.
+    """Parse the JSON status that the API server sends at the end of a command into an exit code and a problem.
 
-    The problem is "" if the exit code is known. Otherwise it says why there is none, and the code 0 means nothing.
+    The problem is "" if the exit code is known, even if the command has failed. Otherwise it says why there is none,
+    and the code 0 means nothing. An empty ``status`` counts as a lost connection.
     """
     if not status:
         return 0, "the connection was lost before the command ended"

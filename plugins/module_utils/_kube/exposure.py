@@ -101,9 +101,10 @@ SHARING_ANNOTATIONS = frozenset(
 
 
 def make_annotations(clouds: Iterable[str], scope: str, annotations: Mapping[str, str]) -> dict[str, str]:
-    """Return the annotations of a LoadBalancer Service: the presets of these clouds, overridden by the user's.
+    """Return the annotations of a LoadBalancer Service: the presets of these clouds, overridden by ``annotations``.
 
-    ``scope`` is ``internal`` or ``internet``.
+    ``clouds`` are keys of CLOUDS, such as ``aws`` or ``gke``. ``scope`` is ``internal`` or ``internet``, and selects
+    the preset of each cloud that asks for such an address.
     """
     presets = chain.from_iterable(CLOUDS[cloud][scope].items() for cloud in clouds)
     return {**dict(presets), **annotations}
@@ -119,11 +120,11 @@ def check_load_balancers(
     several: bool = True,
     has_tls: bool = False,
 ) -> list[Finding]:
-    """Check the settings for load balancers of which each member of an etcd gets its own.
+    """Return a failure for each problem in the settings of the load balancers that the members of an etcd get.
 
-    Returns findings if the members would share one address, if the cloud VKE lacks a subnet, or if etcd would be on the
-    internet without TLS and that risk is not in ``accepted``. The findings name ``owner`` as their context. ``several``
-    says whether more than one member gets these annotations.
+    The problems are an annotation that would give ``several`` members one address, the cloud ``vke`` without an
+    annotation for its subnet, and the ``scope`` ``internet`` without TLS. The last is left out if its id is in
+    ``accepted``. ``owner`` is the subject of the findings, and ``annotations`` are the user's.
     """
     findings: list[Finding] = []
     shared = sorted(set(make_annotations(clouds, scope, annotations)) & SHARING_ANNOTATIONS)
@@ -190,7 +191,11 @@ def check_clouds(
 
 
 def _selects_internal(annotation: tuple[str, str]) -> bool:
-    """Guess from the words in its key and value whether an annotation asks for an internal load balancer."""
+    """Guess from the words in its key and value whether an annotation asks for an internal load balancer.
+
+    ``annotation`` is a pair of key and value. It counts if it contains a word such as ``internal``, ``intranet`` or
+    ``private``, unless its value is ``false``.
+    """
     # Hetzner's "use-private-ip" is about the nodes' addresses: the load balancer's own stays public.
     text = "=".join(map(str, annotation)).lower().replace("use-private-ip", "")
     words = ("internal", "intranet", "private", "disable-public-network")
@@ -200,7 +205,8 @@ def _selects_internal(annotation: tuple[str, str]) -> bool:
 def find_clouds(providers: Iterable[str]) -> dict[str, str]:
     """Map the cloud providers of nodes to the names of their presets in CLOUDS, or to "" if there is no preset.
 
-    ``providers`` are the prefixes of the nodes' ``providerID``. Providers that are no cloud, such as k3s, are left out.
+    ``providers`` are the prefixes of the nodes' ``providerID``. Providers that are no cloud are left out, so ``gce``,
+    ``hcloud`` and ``k3s`` give ``{"gce": "gke", "hcloud": ""}``.
     """
     clouds = {}
     for provider in filter(None, providers):

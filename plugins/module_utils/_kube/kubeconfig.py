@@ -67,9 +67,10 @@ _PATHS = ("certificate-authority", "client-certificate", "client-key", "tokenFil
 
 
 def hide_entry(message: str) -> str:
-    """Remove the quoted entry of a kubeconfig from an error message of the package kubernetes.
+    """Cut an error message of the package kubernetes off where it begins to quote an entry of a kubeconfig.
 
-    The entry may contain secrets.
+    The entry may contain secrets. ``Expected key name in {...}`` becomes ``Expected key name``, and a message without
+    an entry is returned as it is.
     """
     return re.sub(r" in [^ ]*\{.*", "", message, flags=re.DOTALL)
 
@@ -184,7 +185,11 @@ def _resolve(entry: Any) -> dict[str, Any]:
 
 
 def _make_kubeconfig(name: str, entries: dict[str, Any]) -> dict[str, Any]:
-    """Return the content of a kubeconfig that has only these entries of one context, with absolute paths."""
+    """Return the content of a kubeconfig that has only these entries of one context, with absolute paths.
+
+    ``name`` is the context, and becomes ``current-context``. ``entries`` has one entry each under ``contexts``,
+    ``clusters`` and perhaps ``users``.
+    """
     lists = {kind: [_resolve(entry)] for kind, entry in entries.items()}
     return {"apiVersion": "v1", "kind": "Config", "current-context": name, "users": [], **lists}
 
@@ -235,7 +240,10 @@ def _load(configuration: Any, content: dict[str, Any]) -> None:
 
 
 def _list_secrets(user: dict[str, Any]) -> list[str]:
-    """Return the secrets of a user in a kubeconfig that are not sent as they are, such as a password."""
+    """Return the password of a user in a kubeconfig, and the tokens and secrets of its ``auth-provider``.
+
+    These are not sent as they are. The user's own ``token`` and key are not listed.
+    """
     provider = (user.get("auth-provider") or {}).get("config") or {}
     values = [user.get("password"), *(value for name, value in provider.items() if name.endswith(("token", "secret")))]
     return [str(value) for value in values if value]
@@ -363,10 +371,11 @@ def get_server_and_ca(kubeconfig: str, context: str) -> tuple[str, str]:
 
 
 def make_client_config(connection: Connection, timeout: float) -> ClientConfig:
-    """Return the ClientConfig for a module's own context, for one of its contexts, or for the context of a Secret.
+    """Return the ClientConfig with the context, the kubeconfig and the ``timeout`` in seconds for a connection.
 
-    ``timeout`` is in seconds. Without a kubeconfig in ``connection``, that of ``get_default_kubeconfig`` is used.
-    ``pinned_uid`` is only passed on if ``connection`` has a ``kubeconfig_context``. No file is read.
+    If ``connection`` has a ``kubeconfig_context``, that context is used, ``context`` is its name in KubeBlocks, and
+    ``pinned_uid`` is the only cluster that may be written to. Otherwise ``context`` is used, and no identity is passed
+    on. The kubeconfig is by default that of kubectl. No file is read.
     """
     kubeconfig = connection.kubeconfig or get_default_kubeconfig()
     if not connection.kubeconfig_context:

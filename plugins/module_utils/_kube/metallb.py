@@ -26,9 +26,10 @@ _FIELDS = {
 
 
 def make_objects(spec: MetallbSpec) -> list[dict[str, Any]]:
-    """Return MetalLB's address pool, BGP peers and advertisements for the options of a module.
+    """Return the Kubernetes objects that configure MetalLB as the options of a module say.
 
-    Each object comes after the objects that it refers to.
+    They are, in this order, one IPAddressPool, a BGPPeer for each of ``bgp_peers``, an L2Advertisement if ``layer2`` is
+    set, and a BGPAdvertisement for each of ``bgp_advertisements``. So each comes after those that it refers to.
     """
     pool = {
         "addresses": [complete_range(text) for text in spec.addresses],
@@ -48,7 +49,10 @@ def make_objects(spec: MetallbSpec) -> list[dict[str, Any]]:
 
 
 def _make_object(spec: MetallbSpec, version: str, kind: str, name: str, content: Mapping[str, Any]) -> dict[str, Any]:
-    """Return one object of MetalLB in the namespace from the options, with the labels of this collection."""
+    """Return one object of MetalLB in the namespace from the options, with the labels of this collection.
+
+    ``version`` is its ``apiVersion``, and ``content`` becomes the ``spec`` of the object.
+    """
     metadata = {"namespace": spec.namespace, "name": name, "labels": dict(OWN_LABELS)}
     return {"apiVersion": version, "kind": kind, "metadata": metadata, "spec": dict(content)}
 

@@ -69,7 +69,10 @@ def split_server(server: str) -> tuple[str, int]:
 
 
 def find_server_problem(server: str) -> str:
-    """Return why a text cannot be parsed as the URL of an API server, or "" if it can."""
+    """Return why a text cannot be parsed as the URL of an API server, or "" if it can.
+
+    Only the syntax of a port or an IPv6 address can fail. A text without a scheme or a host passes.
+    """
     try:
         split_server(server)
     except ValueError as problem:

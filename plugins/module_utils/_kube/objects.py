@@ -78,7 +78,10 @@ def collection_path(api_version: str, kind: str, namespace: str = "") -> str:
 
 
 def restrict_to(observed: Any, desired: Any) -> Any:
-    """Return ``observed`` without the keys that ``desired`` does not have, at any depth, for ``--diff``."""
+    """Return ``observed`` without the keys that ``desired`` does not have, at any depth, for ``--diff``.
+
+    Two lists of the same length are restricted element by element. Any other list is returned whole.
+    """
     if isinstance(desired, dict) and isinstance(observed, dict):
         return {key: restrict_to(observed[key], value) for key, value in desired.items() if key in observed}
     if isinstance(desired, list) and isinstance(observed, list) and len(observed) == len(desired):
@@ -199,8 +202,9 @@ def is_rolled_out(deployment: Mapping[str, Any]) -> bool:
 def await_deployment(client: Client, desired: dict[str, Any], timeout: float, display: Callable[[str], None]) -> None:
     """Wait until a Deployment has only Pods of its current template, and all of them are ready.
 
-    ``display`` gets lines about the progress. Raises ModuleError after ``timeout`` seconds, and ApiError if the
-    Deployment cannot be read.
+    ``desired`` is the Deployment object, which only says what to read and is not applied. ``display`` gets a line if
+    there is something to wait for. Raises ModuleError after ``timeout`` seconds, and ApiError if the Deployment is
+    missing or cannot be read.
     """
     name = "{namespace}/{name}".format(**desired["metadata"])
 
@@ -213,9 +217,10 @@ def await_deployment(client: Client, desired: dict[str, Any], timeout: float, di
 
 
 def summarize_steps(steps: Sequence[Change | Removal]) -> dict[str, Any]:
-    """Return the result of a module for these changes and removals.
+    """Return the result of a module for these changes and removals, without writing them.
 
-    The keys are ``changed``, ``objects`` and, if there are any steps, ``diff``.
+    ``changed`` says whether there are any steps. ``objects`` has a dictionary with kind, name and ``method`` for each
+    step. ``diff`` has an entry for Ansible's ``--diff`` for each, and is missing without steps.
     """
     result: dict[str, Any] = {"changed": bool(steps), "objects": [step.result() for step in steps]}
     return result | ({"diff": [step.diff() for step in steps]} if steps else {})

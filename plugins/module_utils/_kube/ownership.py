@@ -18,7 +18,10 @@ def make_selector(labels: Mapping[str, str]) -> str:
 
 
 def is_own_object(body: Mapping[str, Any]) -> bool:
-    """Return whether an object has the label that says that this collection has created it."""
+    """Return whether an object has the label that says that this collection has created it.
+
+    The label is ``app.kubernetes.io/managed-by=kubeblocks.multicluster``.
+    """
     return OWN_LABELS.items() <= (body["metadata"].get("labels") or {}).items()
 
 

@@ -133,7 +133,7 @@ class ProbeError(Exception):
 
 
 def get_probe_permissions(namespace: str) -> list[Permission]:
-    """Return the permissions that are needed to run a probe in a namespace."""
+    """Return the permissions to create and delete Jobs and to list Pods in a namespace, which a probe needs."""
     return [
         *(Permission(verb, "batch", "jobs", namespace=namespace) for verb in ("create", "delete")),
         Permission("list", "", "pods", namespace=namespace),
@@ -235,7 +235,8 @@ def _first_line(text: str) -> str:
 def make_probe_template(probe: ProbePod, name: str = "") -> dict[str, Any]:
     """Return the ``metadata`` and the ``spec`` of the Pod of a probe, which runs without privileges.
 
-    ``name`` is the name of its Job.
+    The Pod has one container, a writable ``/tmp``, no token and no sidecar. ``name`` is the name of its Job, and
+    becomes the value of the label by which the Pod is found.
     """
     folders = {"/tmp": {"name": "tmp", "emptyDir": {}}, **probe.folders}  # noqa: S108 - the container's own
     container = {
@@ -263,9 +264,11 @@ def make_probe_template(probe: ProbePod, name: str = "") -> dict[str, Any]:
 def make_job_template(
     spec: Mapping[str, Any], settings: Mapping[str, Any], labels: Mapping[str, str]
 ) -> dict[str, Any]:
-    """Return the template of a Pod that ends by itself, and so must not get the sidecar of a service mesh.
+    """Return the ``metadata`` and the ``spec`` of a Pod that ends by itself, and so must not get a sidecar.
 
-    ``make_template`` explains how ``settings`` are merged in.
+    The metadata has ``labels``, and the labels and annotations that keep service meshes from adding a sidecar.
+    ``settings`` are the user's settings for all Pods. They replace whole fields of ``spec``, and may add labels and
+    annotations.
     """
     return make_template(spec, settings, {**WITHOUT_SIDECAR, "labels": {**labels, **WITHOUT_SIDECAR["labels"]}})
 
@@ -304,8 +307,9 @@ cat /tmp/said.*
 def make_reach_command(endpoints: Mapping[str, Mapping[str, str]], limit: str) -> list[str]:
     """Return a command that checks from inside a running Pod which of these API servers the Pod can reach.
 
-    ``endpoints`` is as for ``make_reach_environment``. ``limit`` is the timeout of kubectl, such as ``2s``.
-    ``parse_reach_results`` reads the output of the command.
+    ``endpoints`` maps each context to its ``server``, ``ca`` (base64) and optional ``tls_name``. ``limit`` is the
+    timeout of kubectl, such as ``2s``. The command uses no valid credential, and prints for each context a line with
+    its name, the exit code of kubectl and its error output.
     """
     settings = {**make_reach_environment(endpoints), "LIMIT": limit}
     return ["env", *(f"{key}={value}" for key, value in settings.items()), "sh", "-c", REACH_SCRIPT]
@@ -314,8 +318,8 @@ def make_reach_command(endpoints: Mapping[str, Mapping[str, str]], limit: str) -
 def make_reach_environment(endpoints: Mapping[str, Mapping[str, str]]) -> dict[str, str]:
     """Return the environment variables that make REACH_SCRIPT contact these API servers.
 
-    ``endpoints`` maps each context to its ``server``, ``ca`` (base64) and optional ``tls_name``. The kubeconfig in the
-    result has no valid credential.
+    ``endpoints`` maps each context to its ``server``, ``ca`` (base64) and optional ``tls_name``. The variables are
+    ``KUBECONFIG_TEXT``, a kubeconfig without a valid credential, and ``CONTEXTS``, the names joined by blanks.
     """
     # Without a credential kubectl would ask for a user name.
     credential = {"token": "of-nobody"}
@@ -332,7 +336,11 @@ def make_reach_environment(endpoints: Mapping[str, Mapping[str, str]]) -> dict[s
 
 
 def _make_cluster_entry(endpoint: Mapping[str, str]) -> dict[str, Any]:
-    """Return the entry of a cluster in a kubeconfig for the endpoint of an API server."""
+    """Return the entry of a cluster in a kubeconfig for the endpoint of an API server.
+
+    The ``server``, ``ca`` and ``tls_name`` of ``endpoint`` become ``server``, ``certificate-authority-data`` and
+    ``tls-server-name``. The last two are left out if they are empty.
+    """
     optional = {"certificate-authority-data": endpoint["ca"], "tls-server-name": endpoint.get("tls_name")}
     return {"server": endpoint["server"], **{key: value for key, value in optional.items() if value}}
 
@@ -348,6 +356,10 @@ def parse_reach_results(text: str, contexts: Sequence[str]) -> dict[str, str]:
 
 
 def _find_reach_problem(code: str, words: str = "") -> str:
-    """Return why kubectl has not reached an API server, or "" if the server has responded, even by a refusal."""
+    """Return why kubectl has not reached an API server, or "" if the server has responded, even by a refusal.
+
+    ``code`` is the exit code of kubectl, and ``words`` its error output. The reason is that output, or else names the
+    code.
+    """
     answered = code == "0" or any(word in words for word in _REFUSALS)
     return "" if answered else words.strip() or f"kubectl ended with {code}"

@@ -93,11 +93,11 @@ def expand_rules(rules: Iterable[Rule]) -> list[Permission]:
 
 
 def get_chart_permissions(objects: Iterable[Mapping[str, Any]], namespace: str) -> list[Permission]:
-    """Return the permissions that Helm needs to install and upgrade these rendered objects in a namespace.
+    """Return the permissions that Helm needs to install and upgrade these rendered objects, sorted and distinct.
 
-    To create a role, a user needs all permissions of that role, or ``escalate``. For a role that aggregates others,
-    such as KubeBlocks' role of database Pods, a user needs all permissions there are, or ``escalate``. So the result
-    has ``escalate`` for roles, and ``bind`` for bindings.
+    Each kind needs ``get``, ``create``, ``patch`` and ``delete``. ``namespace`` is for namespaced objects that name
+    none. To wait, Helm also lists and watches Jobs, and lists the ReplicaSets of Deployments. Roles need ``escalate``
+    and bindings ``bind``, because the user would otherwise need all permissions of the role.
     """
     needed: list[Permission] = []
     for body in objects:
@@ -146,5 +146,8 @@ def deduplicate(permissions: Iterable[Permission]) -> list[Permission]:
 
 
 def make_permissions(group: str, resource: str, verbs: Iterable[str], *, namespace: str = "") -> list[Permission]:
-    """Return a permission for each of these verbs on one resource."""
+    """Return a permission for each of these verbs on one resource.
+
+    ``group`` is the API group, and "" for the core group. An empty ``namespace`` means the whole cluster.
+    """
     return [Permission(verb, group, resource, namespace=namespace) for verb in verbs]

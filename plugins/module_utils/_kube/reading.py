@@ -35,7 +35,11 @@ _CURRENT: ContextVar[Reading | None] = ContextVar("reading", default=None)
 
 @contextmanager
 def start_reading() -> Iterator[Reading]:
-    """Make the block a reading, and yield its state."""
+    """Run the block as a reading, in which the first write or wait raises ReadingEndedError instead of happening.
+
+    Yields a new Reading, whose ``has_ended`` says afterwards whether that was the case. Within the block, clients send
+    each read only once and remember its response.
+    """
     reading = Reading()
     token = _CURRENT.set(reading)
     try:
@@ -45,7 +49,10 @@ def start_reading() -> Iterator[Reading]:
 
 
 def get_reading() -> Reading | None:
-    """Return the reading to which this thread belongs, or None. Raises ReadingEndedError if that reading has ended."""
+    """Return the Reading of the block ``start_reading`` in which this thread runs, or None outside of such a block.
+
+    A reading is a run that ends before its first write or wait. Raises ReadingEndedError if it has already ended.
+    """
     reading = _CURRENT.get()
     if reading and reading.has_ended:
         raise ReadingEndedError
@@ -53,7 +60,10 @@ def get_reading() -> Reading | None:
 
 
 def end_reading() -> None:
-    """End the reading to which this thread belongs, and raise ReadingEndedError. Do nothing outside of a reading."""
+    """Set ``has_ended`` and raise ReadingEndedError if this thread runs in a reading, and otherwise do nothing.
+
+    This is called before a write or a wait, which a reading may not do.
+    """
     if reading := _CURRENT.get():
         reading.has_ended = True
         raise ReadingEndedError

@@ -51,14 +51,22 @@ class ReleaseSeries:
         return self.apis.get(api, api)
 
     def translate(self, path: str) -> str:
-        """Translate the API path of objects from the form of KubeBlocks 1.0 to that of this release series."""
+        """Translate the API path of objects from the form of KubeBlocks 1.0 to that of this release series.
+
+        For 0.9, ``/apis/apps.kubeblocks.io/v1/clusters`` gets ``v1alpha1`` in place of ``v1``. A path whose API version
+        does not differ is returned as it is.
+        """
         for api, own in self.apis.items():
             if path.startswith(f"/apis/{api}/"):
                 return path.replace(api, own, 1)
         return path
 
     def list_refusals(self, features: Collection[str]) -> list[tuple[str, str]]:
-        """Return a pair of reason and remedy for each of these features that this release series lacks."""
+        """Return a pair of reason and remedy for each of these features that this release series lacks.
+
+        ``features`` are constants of this module, such as TLS. A reason is a text such as ``this collection does not
+        offer TLS with KubeBlocks 0.9``.
+        """
         return [
             (f"this collection does not offer {feature} with KubeBlocks {self.name}", cure)
             for feature, cure in self.lacks.items()

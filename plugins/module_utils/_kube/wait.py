@@ -24,7 +24,8 @@ def wait_until(
     success, and a timeout raises nothing. With a ``timeout`` of 0 there is one check.
 
     Whenever the texts change, ``display`` gets a line that begins with ``subject``. Between two checks there are
-    ``pause`` seconds. With ``back_off``, the pause is at least as long as the last check took.
+    ``pause`` seconds. With ``back_off``, the pause is at least as long as the last check took. In a reading, the first
+    pause raises ReadingEndedError instead.
     """
     began = time.monotonic()
     shown = list[str]()

@@ -54,7 +54,10 @@ class Authority:
         return rules.get_ca_risk(certificates.get_fingerprint(self.certificate.encode()))
 
     def is_under(self, other: Authority) -> bool:
-        """Return whether certificates that this CA signs would also be valid for somebody who trusts ``other``."""
+        """Return whether certificates that this CA signs would also be valid for somebody who trusts ``other``.
+
+        That is so if ``other`` has signed this CA or a CA above it, or has the same key as one of them.
+        """
         above = other.certificate.encode()
         return any(
             certificates.is_signed_by(each.encode(), above, or_same_key=True) for each in split_certificates(self.chain)
@@ -81,19 +84,30 @@ class Authority:
         return {CERTIFICATE: certificate, KEY: key + nameless, CLIENT: "".join(self._sign(CertificateSpec("", "")))}
 
     def _sign(self, spec: CertificateSpec, key: str = "") -> tuple[str, str]:
-        """Return a new certificate, followed by the intermediate CAs, and its key, which is new unless given."""
+        """Sign a certificate for ``spec`` with this CA, and return the certificate and its private key as PEM.
+
+        The intermediate CAs follow the certificate. A new key is generated unless ``key`` has one.
+        """
         own = {"ca.crt": self.certificate.encode(), "ca.key": self.key.encode()}
         signed = certificates.sign_certificate(own, spec, rules.DAYS, key.encode())
         return "".join([signed["tls.crt"].decode(), *self.intermediates]), signed["tls.key"].decode()
 
     def trust(self, files: Files) -> dict[str, str]:
-        """Return the files SIGNERS, TRUSTED and PUBLISHED, with this CA added to the CAs that ``files`` trust."""
+        """Return the files SIGNERS, TRUSTED and PUBLISHED, with this CA added to the CAs that ``files`` trust.
+
+        SIGNERS gets only its certificate, and the other two get its whole chain. With empty ``files``, only this CA is
+        trusted.
+        """
         trusted = join_certificates(files.get(TRUSTED, ""), self.chain)
         signers = join_certificates(files.get(SIGNERS, ""), self.certificate)
         return {SIGNERS: signers, TRUSTED: trusted, PUBLISHED: trusted}
 
     def make_files(self, names: Collection[str], *, has_clients: bool) -> dict[str, str]:
-        """Return all TLS files of a new database: new certificates for these names, and trust in this CA only."""
+        """Return all TLS files of a new database: new certificates for these names, and trust in this CA only.
+
+        The result maps names of files to their text. ``has_clients`` adds the certificate for clients, as an etcd needs
+        it.
+        """
         return {**self.trust({}), **self.issue(names, has_clients=has_clients), PENDING: ""}
 
 

@@ -61,10 +61,11 @@ def apply_client_services(
 
 
 def make_exposure(spec: ServicesSpec, *, several: bool, has_tls: bool) -> Exposure:
-    """Return how clients connect to a database, from the options of a module.
+    """Return the Exposure for a database's clients from the options: its kind, and the settings of load balancers.
 
-    ``several`` says whether more than one Service gets the same annotations. Raises ModuleError if the settings for
-    load balancers are unsafe.
+    Only load balancers are checked. Raises ModuleError if ``several`` Services would share one address through their
+    annotations, if the cloud VKE lacks a subnet, or if a database without TLS would be on the internet and nobody has
+    accepted that.
     """
     if spec.exposure != LOAD_BALANCER:
         return Exposure(spec.exposure)
@@ -80,7 +81,10 @@ def make_exposure(spec: ServicesSpec, *, several: bool, has_tls: bool) -> Exposu
 def _plan_changes(
     client: Client, observed: Mapping[str, dict[str, Any]], desired: Sequence[dict[str, Any]]
 ) -> list[Change]:
-    """Return the Services that must be written, or raise ModuleError if a foreign Service has a desired name."""
+    """Return a Change for each desired Service that is missing or different, without writing anything.
+
+    ``observed`` has our own Services by name. Raises ModuleError if a foreign Service has a desired name.
+    """
     existing = [observed.get(body["metadata"]["name"]) for body in desired]
     changes = plan_changes(existing, desired, FIELD_MANAGER)
     for change in changes:
@@ -90,7 +94,10 @@ def _plan_changes(
 
 
 def _require_own_service(client: Client, body: dict[str, Any]) -> None:
-    """Raise ModuleError if a Service that is about to be created exists already, without our label."""
+    """Raise ModuleError if any Service has the name of ``body``, which is about to be created.
+
+    The caller has not found it among our own Services, so the error calls it foreign.
+    """
     if client.get(object_path(body)) is not None:
         labels = {DATABASE_LABEL: body["metadata"]["labels"][DATABASE_LABEL]}
         raise ModuleError(describe_foreign_object(client.context, body, labels))

@@ -36,7 +36,10 @@ _LOCAL_ANNOTATIONS = ("kubectl.kubernetes.io/last-applied-configuration", "kubeb
 
 
 def make_manifest(cluster: Mapping[str, Any]) -> dict[str, Any]:
-    """Return a manifest from which a Cluster can be created again: its names, labels, annotations and spec."""
+    """Return a manifest from which a Cluster can be created again: its names, labels, annotations and spec.
+
+    The status and all other metadata are dropped, and so are the annotations in ``_LOCAL_ANNOTATIONS``.
+    """
     metadata = cluster["metadata"]
     annotations = metadata.get("annotations") or {}
     return {

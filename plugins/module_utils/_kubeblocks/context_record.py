@@ -129,7 +129,10 @@ def _make_data(record: ContextRecord, hosts: Mapping[str, str]) -> dict[str, str
 
 
 def _require_known(before: ContextRecord, contexts: Contexts, problems: Mapping[str, Exception]) -> None:
-    """Raise ModuleError if a context that did not respond has no entry in the record of contexts yet."""
+    """Raise ModuleError if a context that did not respond has no entry in the record of contexts yet.
+
+    ``before`` is that record, and ``problems`` has the error of each such context by its name in the inventory.
+    """
     unknown = [
         problem if isinstance(problem, ApiError) else ModuleError(f"{name}: {problem}")
         for name, problem in problems.items()
@@ -143,7 +146,10 @@ def _require_known(before: ContextRecord, contexts: Contexts, problems: Mapping[
 
 
 def _apply(module: Module, client: Client, before: Mapping[str, str], after: Mapping[str, str]) -> dict[str, Any]:
-    """Write the ConfigMap if its data has changed, except in check mode, and return ``changed`` and ``diff``."""
+    """Write the ConfigMap of the record of contexts with the data ``after``, if that differs from ``before``.
+
+    Returns ``changed`` and ``diff``. In check mode, nothing is written.
+    """
     body = {
         "apiVersion": "v1",
         "kind": "ConfigMap",

@@ -27,21 +27,23 @@ class Coordinator(ABC):
     def add_user(self, admin: Credentials | None, user: Credentials, prefix: str) -> None:
         """Create a user in the coordinator that may read and write only the keys with this prefix.
 
-        A subclass implements this abstract method. An existing user of that name is replaced.
+        A subclass implements this abstract method. ``admin`` makes the change, and is None without authentication. An
+        existing user of that name is replaced.
         """
 
     @abstractmethod
     def set_password(self, admin: Credentials | None, user: Credentials) -> None:
         """Change the password of a user in one step, so that either the old or the new password always works.
 
-        A subclass implements this abstract method. ``user`` has the new password.
+        A subclass implements this abstract method. ``user`` has the new password. ``admin`` makes the change, and is
+        None without authentication.
         """
 
     @abstractmethod
     def delete_user(self, admin: Credentials | None, name: str, prefix: str) -> None:
         """Delete a user of the coordinator and the keys with this prefix. It is no error if they do not exist.
 
-        A subclass implements this abstract method.
+        A subclass implements this abstract method. ``admin`` makes the change, and is None without authentication.
         """
 
 

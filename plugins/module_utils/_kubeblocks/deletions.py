@@ -40,7 +40,8 @@ def await_deletions(module: Module, dismiss: Callable[[Client, str], None]) -> b
     policy DoNotTerminate are ignored. A Cluster that is still there after five minutes causes a warning and no error,
     so that it does not hold up other databases. In check mode, nothing is awaited. Raises ApiError.
 
-    ``dismiss`` lets the members of a Cluster, given as ``namespace/name``, stop at once in one data plane.
+    Before the wait, ``dismiss`` is called with the client of each unmarked data plane and the ``namespace/name`` of
+    each such Cluster, to let its members stop at once.
     """
     control = module.client()
     deleted = _list_deleted(control)

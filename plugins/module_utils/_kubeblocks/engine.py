@@ -40,10 +40,11 @@ class Engine(EngineRules):
 
     @abstractmethod
     def inspect_member(self, client: Client, namespace: str, pod: str, timeout: float) -> MemberState | None:
-        """Return the state of a member as ``read_member`` does, together with all that ``inspect`` needs.
+        """Ask the member in a Pod for its state, including the details that only the checks of ``status`` need.
 
-        Each engine implements this abstract method, with one command in the Pod. The result is None if the member does
-        not respond yet. Raises ApiError if the command cannot be run.
+        Each engine implements this abstract method, with one command in the Pod that may take ``timeout`` seconds. The
+        result extends that of ``read_member``, and is None if the member does not respond yet. Raises ApiError if the
+        command cannot be run.
         """
 
     @abstractmethod
@@ -61,8 +62,9 @@ class Engine(EngineRules):
     ) -> Times:
         """Measure from the member in a Pod how fast each target answers, or return {} if the member cannot do that.
 
-        Each engine implements this abstract method. The result maps ``host:port`` to milliseconds, or to None for a
-        target that was not reached. ``seconds`` is the time in which the member must answer. Raises ApiError.
+        Each engine implements this abstract method. A target has ``host``, ``port`` and ``scheme``. The result maps
+        ``host:port`` to milliseconds, or to None for a target that was not reached. ``seconds`` is the time in which
+        the member must answer. Raises ApiError.
         """
 
     @abstractmethod

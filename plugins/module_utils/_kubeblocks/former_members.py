@@ -70,10 +70,11 @@ def stop_former_members(
     """Delete the Pods of former members whose name a new Cluster has taken, and keep their volumes.
 
     This covers the marked ones among ``contexts``, or all marked contexts if none is given. Returns ``context
-    namespace/name`` for each Pod. In check mode, nothing is deleted. Raises ApiError.
+    namespace/name`` for each Pod, and displays it. In check mode, nothing is deleted. Raises ApiError.
 
     The keepers of these members are deleted first, and the operator does not create the Pods again while the mark
-    exists. ``dismiss`` gets the metadata of each Pod, and lets it stop at once.
+    exists. ``dismiss`` is called with the client and the metadata of each Pod before its deletion, to let it stop at
+    once.
     """
     marks = read_marks(control, module.spec.operator_namespace)
     selected_marks = {context: entry for context, entry in marks.items() if context in contexts or not contexts}
@@ -112,9 +113,9 @@ def check_former_members(contexts: Contexts, marks: Mapping[str, Mapping[str, An
 
 
 def make_findings(pods: PodsByContext, names: Mapping[str, str]) -> list[Finding]:
-    """Return a warning for each context that has Pods of former members.
+    """Return a warning for each context that has Pods of former members, with the advice to run ``failback``.
 
-    ``names`` maps each context to its name in the inventory.
+    ``pods`` has the metadata of these Pods by context, and ``names`` maps each context to its name in the inventory.
     """
     return [
         finding

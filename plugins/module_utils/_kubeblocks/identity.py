@@ -120,7 +120,10 @@ def _get_note_path(module: Module[OneContextSpec]) -> Path | None:
 
 
 def _require_same(expected: Mapping[str, str], observed: Mapping[str, str]) -> None:
-    """Raise ModuleError if the observed UID of a context differs from a UID that is expected for it."""
+    """Raise ModuleError if the observed UID of a context differs from a UID that is expected for it.
+
+    Both arguments map contexts to UIDs. A context that only one of them has passes.
+    """
     for context, uid in observed.items():
         if expected.get(context, uid) != uid:
             raise make_other_cluster_error(context, "write", expected[context], uid)
@@ -129,8 +132,10 @@ def _require_same(expected: Mapping[str, str], observed: Mapping[str, str]) -> N
 def _check_record(module: Module, client: Client, control: Client, known: Mapping[str, str]) -> dict[str, str]:
     """Compare the clusters with the record of contexts, and return the UID of each context that is verified.
 
-    The result has the ``known`` UIDs. If the module works on the control plane, it also has those of the data planes
-    that are not marked. A data plane that does not respond gets its recorded UID, or is left out if it has none.
+    ``client`` leads to the module's own cluster. ``known`` has the UIDs that were just read of that cluster and of the
+    control plane, by context, and the result has them too. If the module works on the control plane, it also has those
+    of the data planes that are not marked. A data plane that does not respond gets its recorded UID, or is left out if
+    it has none.
 
     Raises ModuleError if the record has another format, if a context leads to another cluster than recorded, if two
     contexts lead to the same cluster, or if a data plane belongs to another control plane. Without a record, a data

@@ -77,7 +77,7 @@ def get_claim_name(member: str) -> str:
 
 
 def has_ended(pod: Mapping[str, Any]) -> bool:
-    """Return whether a Pod will never run again, for example after the shutdown of its node."""
+    """Return whether a Pod has the phase Failed or Succeeded, and so will never run again."""
     return (pod.get("status") or {}).get("phase") in ("Failed", "Succeeded")
 
 
@@ -93,7 +93,10 @@ def is_ready(pod: Body) -> bool:
 
 
 def make_saved(claim: Body, pod: Body) -> Saved:
-    """Return what the keeper saves of a member: two UIDs, and its Pod with only the fields that a new Pod may have."""
+    """Return what the keeper saves of a member: the UIDs of its claim and its Pod, and a manifest for a new Pod.
+
+    The manifest lacks the status, the label of the role, and the fields of one run, such as ``nodeName``.
+    """
     metadata = pod["metadata"]
     labels = {key: value for key, value in metadata.get("labels", {}).items() if key != ROLE_LABEL}
     # With blockOwnerDeletion, some API servers demand a right on the owner, whose kind a data plane does not know.
@@ -149,7 +152,10 @@ def choose_wait(attempts: int) -> float:
 
 
 def parse_problem(log: str) -> str:
-    """Return why a keeper has failed in its latest round, from the last line of its log, or "" if it has not."""
+    """Return the text after ``WARNING:`` in ``log``, the last line of a keeper's log, or "" if it is no warning.
+
+    That text says why the keeper has failed in its latest round.
+    """
     return log.partition(" WARNING: ")[2].strip()
 
 
@@ -240,7 +246,10 @@ class Keeper:
             self._create_when_due(seen.saved)
 
     def _create_when_due(self, saved: Saved) -> None:
-        """Create the saved Pod if the member has had no Pod for as long as ``choose_wait`` demands."""
+        """Create the saved Pod if the member has had no Pod for as long as ``choose_wait`` demands.
+
+        This never sleeps: the first call notes the time, and a later call creates the Pod and counts the attempt.
+        """
         if self.missing_since is None:
             self.missing_since = time.monotonic()
         if time.monotonic() - self.missing_since < choose_wait(self.attempts):

@@ -97,7 +97,11 @@ def update_keepers(module: Module[KeepersSpec], databases: Sequence[Database]) -
 
 
 def _plan_keeper(client: Client, database: Database, image: str, settings: PodSettings) -> _KeeperPlan:
-    """Return what a keeper needs in one cluster, or raise ModuleError if one of its objects is foreign."""
+    """Return the changes that a keeper's objects need in one cluster, and the Deployment to wait for afterwards.
+
+    ``starting`` of the plan is None if the keeper already runs as it should. Nothing is written. Raises ModuleError if
+    one of the objects is foreign.
+    """
     desired = make_keeper(database, client.context, image, settings)
     observed = [client.get(object_path(body)) for body in desired]
     require_own_objects(client.context, observed)
@@ -122,14 +126,14 @@ def _list_pauses(database: Database, restores: Restores) -> dict[str, str]:
 def follow_restores(
     module: Module, control_plane: Client, databases: Sequence[Database], clients: Mapping[str, Client]
 ) -> dict[str, Client]:
-    """Pause or resume the keepers of these databases, as the record of restores says.
+    """Pause the keepers for members that a restore has given up, and resume them for the other members.
 
-    In a marked cluster, this also deletes the Pods of paused members that have not started yet. It skips a cluster that
-    does not respond or is not the recorded cluster, and warns of a cluster that fails later.
+    In a marked cluster, this also deletes the Pods of paused members that have not started yet. A cluster that does not
+    respond or is not the recorded one is skipped, and one that fails later causes a warning. In check mode, nothing is
+    written.
 
-    Returns by context the clients of the clusters that have members and respond, so that the caller waits for no other
-    cluster. These include a cluster that was skipped because it is not the recorded one. In check mode, nothing is
-    written. Raises ApiError for the control plane, and ModuleError if one of its records is invalid.
+    Returns those ``clients`` whose clusters have members of these databases and respond, even if they were skipped.
+    Raises ApiError for the control plane, and ModuleError if one of its records is invalid.
     """
     namespace = module.spec.operator_namespace
     restores = read_present_restores(control_plane, namespace)
@@ -157,11 +161,11 @@ def follow_restores(
 
 
 def withdraw_pods(module: Module, client: Client, database: Database, restores: Restores) -> None:
-    """Delete each Pod of a paused member that has not started yet, for example because it waits for a node.
+    """Delete the Pending Pods in one data plane of the members that a restore has given up or is giving up.
 
-    The keeper may have created the Pod before the pause, and nobody can reach its data before it starts. A Pod stays if
-    its claim is missing or is being deleted, because the volume would go with the Pod. Each deletion is displayed. This
-    deletes in check mode too. Raises ApiError.
+    Such a Pod would start with old data, which nobody can reach before it starts. A Pod stays if its claim is missing
+    or is being deleted, because the volume would go with the Pod. Each deletion is displayed. This deletes in check
+    mode too. Raises ApiError.
     """
     paused = _list_pauses(database, restores)
     for member in database.members_in(client.context):
@@ -175,10 +179,11 @@ def withdraw_pods(module: Module, client: Client, database: Database, restores: 
 
 
 def update_pauses(module: Module, client: Client, database: Database, restores: Restores) -> bool:
-    """Pause a database's keeper for the members that must not start with their old data, and resume it for others.
+    """Pause a database's keeper in one data plane for the members that a restore gives up, and resume it for others.
 
-    Returns whether a pause had to change, which is never so in a cluster without a keeper. In check mode, nothing is
-    written. Raises ApiError.
+    A paused keeper neither deletes nor creates the member's Pod, so the member does not start with its old data. This
+    patches the keeper's ConfigMap, except in check mode, and displays each change. Returns whether a pause had to
+    change, which is never so in a cluster without a keeper. Raises ApiError.
     """
     data = _read_data(client, database)
     if data is None:
@@ -217,10 +222,11 @@ def _await_saved_pods(module: Module, client: Client, database: Database) -> Non
 
 
 def check_keeper(client: Client, database: Database, *, is_marked: bool) -> list[Finding]:
-    """Return warnings for ``status`` if the keeper of a database in one data plane is paused, missing or useless.
+    """Return warnings for ``status`` if a database's keeper in one data plane is paused, missing or does not work.
 
-    There is also a warning for each member whose PersistentVolumeClaim is being deleted. In a marked cluster, only
-    pauses are reported. The list is empty for a data plane without a member. Raises ApiError.
+    A keeper does not work if it has no ready Pod, or if its log ends with a warning. There is also a warning for each
+    member whose PersistentVolumeClaim is being deleted. In a marked cluster, only pauses are reported. The list is
+    empty for a data plane without a member. Raises ApiError.
     """
     members = database.members_in(client.context)
     if not members:
@@ -264,10 +270,10 @@ def _has_deleted_claim(client: Client, database: Database, member: str) -> bool:
 
 
 def _read_problem(client: Client, namespace: str, deployment: Mapping[str, Any]) -> str:
-    """Return why a keeper that runs cannot work, or an empty text. Raises ApiError.
+    """Return the warning with which the log of a keeper's first ready Pod ends, or "" if it ends with none.
 
-    The answer is the last line in the log of its first ready Pod, because a keeper that does not reach its API server
-    can tell it in no other way. The text is also empty if no Pod is ready, or if the log cannot be read.
+    A keeper that does not reach its API server can report that in no other way. The result is also "" if no Pod of
+    ``deployment`` is ready, or if the log cannot be read. Raises ApiError.
     """
     path = collection_path("v1", "Pod", namespace)
     for pod in client.list(path, labels=make_selector(deployment["spec"]["selector"]["matchLabels"])):

@@ -33,6 +33,7 @@ class LeaderMove(ABC):
     def choose(self) -> LeaderChoice:
         """Read the state of all members, and decide whether the leader must move, and to which member.
 
+        It must move if it is not the ``requested`` Pod, or without a request if it is in an ``avoided`` context.
         Nothing is moved. The result has the present ``leader``, and a ``target`` if the leader must move. If there is
         no leader or no move is possible, its ``problem`` says why. Raises ApiError if the database requires a user.
         """
@@ -75,9 +76,10 @@ class LeaderMove(ABC):
 def note_leader(module: Module, cluster: dict[str, Any], home: str, leader: str) -> bool:
     """Set or remove the annotation of a Cluster that says that its leader is away from its home on purpose.
 
-    ``leader`` is the context in which the leader is to stay. Returns whether the annotation had to change. Except in
-    check mode, this patches the Cluster, updates the metadata of ``cluster`` in place, and saves the copies of the
-    Cluster in the data planes. Raises ApiError.
+    ``leader`` is the context in which the leader is to stay. The annotation is set if that differs from ``home``, and
+    is removed if they are equal. Returns whether the annotation had to change. Except in check mode, this patches the
+    Cluster, updates the metadata of ``cluster`` in place, and saves the copies of the Cluster in the data planes.
+    Raises ApiError.
     """
     is_away = bool(home) and leader != home
     if is_away == is_moved_away(cluster, home):

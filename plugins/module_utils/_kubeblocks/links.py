@@ -36,7 +36,10 @@ _SECONDS = 30.0
 
 
 def _list_objects(client: Client, links: Iterable[Link]) -> dict[Key, dict[str, Any]]:
-    """Return all Services and EndpointSlices of one cluster in the namespaces of the links that concern it."""
+    """Return all Services and EndpointSlices of one cluster in the namespaces of the links that concern it.
+
+    A link concerns the cluster of its member, and those that need the link. The keys are (kind, namespace, name).
+    """
     concerned = [link for link in links if link.is_needed_in(client.context) or link.context == client.context]
     namespaces = {link.database.namespace for link in concerned}
     bodies = [
@@ -58,7 +61,9 @@ def read_objects(clients: Mapping[str, Client], links: Sequence[Link]) -> Object
 def check_links(clients: Mapping[str, Client], key: str, links: Sequence[Link]) -> list[Finding]:
     """Return a failure for each fault of the links of the database ``key``, in the clusters that respond.
 
-    A cluster that fails or takes more than 30 seconds is skipped, and so are the links to its members.
+    A fault is a load balancer without its address or a port, an object of a link that is missing or was changed, or a
+    foreign EndpointSlice. A cluster that fails or takes more than 30 seconds is skipped, and so are the links to its
+    members.
     """
     objects = query_all(clients if links else (), lambda name: _list_objects(clients[name], links), _SECONDS)[0]
     return find_wrong_links(key, links, objects)

@@ -58,7 +58,8 @@ def get_active_marks(marks: Marks) -> list[str]:
 def get_unavailable_contexts(marks: Marks, deployments: Sequence[Mapping[str, Any]]) -> list[str]:
     """Return the contexts that have an active mark in the record, or are disabled in a Deployment of the operator.
 
-    The values of the Helm release are not used, since they may be older than both.
+    A mark is active unless it is being removed. The values of the Helm release are not used, since they may be older
+    than both.
     """
     return list(dict.fromkeys([*get_active_marks(marks), *get_all_disabled_contexts(deployments)]))
 
@@ -66,8 +67,9 @@ def get_unavailable_contexts(marks: Marks, deployments: Sequence[Mapping[str, An
 def get_contexts_to_disable(marks: Marks, deployments: Sequence[Mapping[str, Any]]) -> list[str]:
     """Return the contexts that an update of the operator must keep disabled.
 
-    These are the unavailable contexts, except those whose failover was interrupted before it changed the operator. The
-    evidence of such a failover is old, and the cluster may have recovered. Only a new failover may complete it.
+    These are the contexts that one of its ``deployments`` disables, and those whose mark is complete. A mark that is
+    being set or removed does not count by itself: the evidence of an interrupted failover is old, and the cluster may
+    have recovered. Only a new failover may complete it.
     """
     finished = {context: entry for context, entry in marks.items() if entry["state"] != MarkState.MARKING}
     return get_unavailable_contexts(finished, deployments)
@@ -76,7 +78,9 @@ def get_contexts_to_disable(marks: Marks, deployments: Sequence[Mapping[str, Any
 def read_contexts_to_disable(client: Client, namespace: str) -> list[str]:
     """Read from the control plane which contexts an update of the operator must keep disabled.
 
-    ``get_contexts_to_disable`` has the rule. Raises ApiError, and ModuleError if the record of marks is invalid.
+    These are the contexts that it disables now, and those with a complete mark in the record of marks. A failover that
+    was interrupted before it changed the operator does not count. Raises ApiError, and ModuleError if the record of
+    marks is invalid.
     """
     return get_contexts_to_disable(read_marks(client, namespace), list_operator_deployments(client, namespace))
 

@@ -22,10 +22,11 @@ from .rules.members import MemberSample, MemberState, get_pod_phase, is_evicted
 def read_members(
     client: Client, database: Database, container: str, ask: Callable[..., MemberState | None], timeout: float = 4.0
 ) -> list[MemberSample]:
-    """Return a sample of each member of a database that has a Pod in one data plane.
+    """Ask each member of a database that has a Pod in one data plane for its state, and return a sample for each.
 
-    ``ask`` is a function like ``Engine.read_member``, and ``timeout`` is the number of seconds for one command. A
-    member that does not respond gets a sample with an ``error``. Raises ApiError if the Pods cannot be listed.
+    ``ask(client, namespace, pod, timeout)`` returns the state or None, as ``Engine.read_member`` does. It is only
+    called while ``container`` runs, and ``timeout`` is the number of seconds for one command. A member that does not
+    respond gets a sample with an ``error``. Raises ApiError if the Pods cannot be listed.
     """
     pods = list_member_pods(client, database.namespace, database.name, database.component)
     return [query_member(client, pod, container, ask, timeout) for pod in pods]
@@ -48,10 +49,10 @@ def query_member(
 ) -> MemberSample:
     """Ask the member in a Pod for its state, and return that state together with the facts of the Pod.
 
-    ``ask`` is a function like ``Engine.read_member``, and ``timeout`` is the number of seconds for one command. The
-    member is only asked if its container runs. Without an answer, ``error`` of the sample says why, and no ApiError is
-    raised. ``is_unknown`` is set if a running member did not answer, and ``is_evicted`` if a member answered while its
-    Pod is being deleted.
+    ``ask(client, namespace, pod, timeout)`` returns the state or None, as ``Engine.read_member`` does, and ``timeout``
+    is the number of seconds for one command. The member is only asked if its container runs. Without an answer,
+    ``error`` of the sample says why, and no ApiError is raised. ``is_unknown`` is set if a running member did not
+    answer, and ``is_evicted`` if a member answered while its Pod is being deleted.
     """
     sample: MemberSample = {
         "context": client.context,

@@ -24,9 +24,10 @@ def find_missing_objects(
 ) -> list[tuple[str, dict[str, Any]]]:
     """Return the context and the manifest of each ConfigMap or Service to copy into a cluster that lacks it.
 
-    ``clients`` are those of the clusters with members, and clusters that do not respond are left out. An object on
-    which the clusters do not agree causes a warning. If the members need that object, ModuleError is raised until a
-    person accepts it. Raises ApiError for the control plane.
+    ``clients`` are those of the clusters with members, and clusters that do not respond are left out. Only objects of
+    the operator count, and nothing is written. An object that is not the same in most clusters is left out with a
+    warning. If the members need that object, ModuleError is raised until a person accepts it. Raises ApiError for the
+    control plane.
     """
     objects, _errors = query_all(clients, lambda context: _list_objects(clients[context], database), _SECONDS)
     owners = read_owners(control, database)
@@ -61,10 +62,11 @@ def describe_copy(context: str, body: Mapping[str, Any]) -> str:
 def create_missing_objects(
     module: Module, control: Client, clients: Mapping[str, Client], database: Database
 ) -> list[str]:
-    """Create the ConfigMaps and Services of a database in each cluster that lacks them, and return a line for each.
+    """Copy the operator's ConfigMaps and Services of a database from the other clusters into each that lacks them.
 
-    This writes in check mode too. Raises ApiError, and ModuleError if the members need an object that a person must
-    accept first.
+    An object is copied if most clusters have the same one, or if a person has accepted it. Displays and returns a line
+    for each copy. This writes in check mode too. Raises ApiError, and ModuleError if the members need an object that a
+    person must accept first.
     """
     created = []
     for context, body in find_missing_objects(module, control, clients, database):

@@ -63,12 +63,18 @@ def find_missing_operator_permissions(operator: Client, series: ReleaseSeries) -
 
 
 def get_pod_settings(deployments: Sequence[Mapping[str, Any]]) -> PodSettings:
-    """Return the settings with which the operator's Pods get a node and their images, or {} without a Deployment."""
+    """Return the fields of the first Deployment's Pod spec with which it gets a node and its images, or {} without one.
+
+    Examples are ``nodeSelector``, ``tolerations`` and ``imagePullSecrets``. ``deployments`` are the operator's.
+    """
     return copy_pod_settings(deployments[0]["spec"]["template"]["spec"]) if deployments else {}
 
 
 def get_operator_contexts(deployment: Mapping[str, Any] | None) -> list[str]:
-    """Return all contexts that the arguments of an operator's Deployment name, or an empty list for None."""
+    """Return the contexts in ``--multi-cluster-contexts`` of an operator's Deployment, or an empty list for None.
+
+    These are all data planes that the operator manages, including the disabled ones.
+    """
     return get_flag(get_arguments(deployment), CONTEXTS_FLAG) if deployment else []
 
 

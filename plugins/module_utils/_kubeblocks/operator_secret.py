@@ -82,7 +82,10 @@ def read_entries(values: Mapping[str, str], contexts: Sequence[str]) -> dict[str
 
 
 def _read_entry(values: Mapping[str, str], context: str) -> dict[str, str] | None:
-    """Return the endpoint and the token of one context in the operator's Secret, or None if a part is missing."""
+    """Return ``server``, ``ca``, ``token`` and perhaps ``tls_name`` of one context in the operator's Secret.
+
+    ``values`` is the decoded data of the Secret. Returns None if one of the first three is missing.
+    """
     try:
         clusters = json.loads(values.get("kubeconfig") or "{}").get("clusters", [])
         cluster = next(entry["cluster"] for entry in clusters if entry["name"] == context)
@@ -135,7 +138,10 @@ def write_secret(client: Client, observed: Mapping[str, Any] | None, secret: dic
 
 
 def write_tokens(client: Client, namespace: str, name: str, tokens: Mapping[str, str]) -> None:
-    """Replace the tokens of these contexts in the operator's Secret, and leave the rest as it is. Raises ApiError."""
+    """Replace tokens in the operator's Secret ``name``, and leave the rest as it is.
+
+    ``tokens`` maps contexts to their new tokens as plain text. Raises ApiError.
+    """
     data = {token_key(context): token for context, token in tokens.items()}
     client.patch(f"{collection_path('v1', 'Secret', namespace)}/{name}", {"data": _encode(data)})
 
@@ -157,8 +163,9 @@ def update_credentials(module: Module[OperatorContextsSpec]) -> dict[str, Any]:
 def _update(module: Module[OperatorContextsSpec]) -> dict[str, Any]:
     """Make one attempt to give the operator's Secret the address, the CA and a valid token of each data plane.
 
-    The result and the errors are those of ``update_credentials``. If the Secret changes meanwhile, this raises ApiError
-    with the status 409. In check mode, nothing is written.
+    Returns the module's result, with ``changed``, ``secret``, ``kubeconfig_hash``, ``removed_contexts``, ``tokens`` and
+    ``diff``. Raises ModuleError if a data plane fails, unless it is marked and has an entry. If the Secret changes
+    meanwhile, this raises ApiError with the status 409. In check mode, nothing is written.
     """
     spec = module.spec
     client = module.client()
@@ -202,10 +209,11 @@ def _update(module: Module[OperatorContextsSpec]) -> dict[str, Any]:
 
 
 def create_operator_token(module: Module, client: Client, entry: ContextSpec, cluster_uid: str, seconds: int) -> str:
-    """Create a token of the operator's ServiceAccount in one data plane, and test that its API server accepts it.
+    """Create and return a token of the operator's ServiceAccount in one data plane, with a lifetime of ``seconds``.
 
-    ``entry`` is the data plane in the option ``contexts``. ``cluster_uid`` is the UID that was recorded for it, or ""
-    if there is none yet. Raises ApiError, and ModuleError if the context leads to another cluster or refuses the token.
+    ``entry`` is the data plane in the option ``contexts``. Unless it has its own ``server``, the token is tried at the
+    API server. ``cluster_uid`` is the UID that was recorded for the data plane, or "" if there is none yet. Raises
+    ApiError, and ModuleError if the context leads to another cluster or refuses the token.
     """
     if cluster_uid:
         require_cluster_uid(client, cluster_uid, "create a token")
@@ -238,10 +246,10 @@ def _make_entry(
 ) -> dict[str, Any]:
     """Return the ``server``, the ``ca`` and a valid ``token`` of one data plane, and the ``reason`` for a renewal.
 
-    ``token`` is the present token. If it can stay, ``reason`` is "". Otherwise a new token is created, except in check
-    mode, where the token of the result is "". ``recorded`` is the context's entry in the record of contexts, or {}.
-    ``own_uid`` is the UID of the control plane: if this data plane is the same cluster, its address from inside is
-    used.
+    ``token`` is the present token. It stays, and ``reason`` is "", unless it is missing, has passed half of its
+    lifetime, or belongs to a deleted ServiceAccount. Then a new token is created, or is "" in check mode. ``recorded``
+    is the context's entry in the record of contexts, or {}. ``own_uid`` is the UID of the control plane: if this data
+    plane is the same cluster, its address from inside is used.
 
     Raises ApiError. Raises ModuleError if the ServiceAccount is missing outside check mode, or if a new token is due
     and the cluster is not the recorded one or refuses the token.
@@ -274,8 +282,9 @@ def _make_entry(
 def _make_token_result(context: str, answer: Mapping[str, Any]) -> dict[str, Any]:
     """Return the facts about one context's token for the result of the module, without the token itself.
 
-    The keys are ``context``, ``renewed``, ``reason``, ``expires`` (UTC in ISO 8601), ``granted_seconds`` (the whole
-    lifetime) and ``server``. Without a token, as in check mode, ``expires`` is "" and ``granted_seconds`` is 0.
+    ``answer`` has the ``token``, the ``server`` and the ``reason`` for a renewal. The keys of the result are
+    ``context``, ``renewed``, ``reason``, ``expires`` (UTC in ISO 8601), ``granted_seconds`` (the whole lifetime) and
+    ``server``. Without a token, as in check mode, ``expires`` is "" and ``granted_seconds`` is 0.
     """
     claims = parse_token_claims(answer["token"])
     expires = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(claims["exp"])) if claims.get("exp") else ""

@@ -97,7 +97,7 @@ def get_renewal_permission(namespace: str, account: str) -> Permission:
 
 
 def get_pod_rules() -> list[Rule]:
-    """Return the RBAC rules that the Pods of a database need with KubeBlocks 1.0.x.
+    """Return the RBAC rules that a database's Pods need with KubeBlocks 1.0.x: to create, get and update events.
 
     A user needs the same permissions to copy the ClusterRole of these Pods into a data plane.
     """
@@ -124,7 +124,8 @@ def get_data_plane_permissions(
 
     ``namespaces`` are those of the databases. ``manage_access`` says that the roles create the operator's
     ServiceAccount and its rights. Then the operator's rules are included, because RBAC lets users grant only
-    permissions that they have.
+    permissions that they have. ``may_be_control_plane`` adds the right to read the cluster's CA in the ConfigMap
+    ``kube-root-ca.crt``.
     """
     needed = [
         *make_permissions("", "namespaces", ("get", "create", "patch")),
@@ -291,7 +292,10 @@ def get_load_balancer_permissions(objects: Iterable[Mapping[str, Any]], namespac
 
 
 def get_load_balancer_check_permissions() -> list[Permission]:
-    """Return the permissions that the user needs in a data plane for the checks of its load balancers."""
+    """Return the permissions that the user needs in a data plane for the checks of its load balancers.
+
+    They allow listing Cilium's pools of addresses and all Deployments, and reading the ConfigMap of kube-proxy.
+    """
     return [
         *make_permissions("cilium.io", "ciliumloadbalancerippools", ("list",)),
         *make_permissions("apps", "deployments", ("list",)),

@@ -43,10 +43,11 @@ def check_protection(cluster: Mapping[str, Any], policy: str) -> list[Finding]:
 
 
 def finish_deletion(module: Module[DeclaredSpec], cluster: Mapping[str, Any]) -> None:
-    """Raise ModuleError if a Cluster is being deleted, after lifting its protection if a person has accepted that.
+    """Raise ModuleError if a Cluster is being deleted, and do nothing for any other Cluster.
 
-    To lift DoNotTerminate, this writes the option ``termination_policy`` to the Cluster, except in check mode. The
-    operator then deletes the database. Nothing happens for a Cluster that is not being deleted.
+    DoNotTerminate holds up a deletion. If the option ``termination_policy`` differs and a person has accepted the risk
+    ``cluster.unprotected``, that policy is first written to the Cluster, except in check mode. The operator then
+    deletes the database, and the error is raised all the same.
     """
     metadata = cluster["metadata"]
     policy = module.spec.termination_policy

@@ -89,13 +89,16 @@ def read_restore(client: Client, namespace: str, database: str, uid: str) -> Res
 
 
 def select_present(restores: Restores, clusters: Mapping[str, Mapping[str, Any] | None]) -> Restores:
-    """Return the restores whose Clusters have not been deleted since. ``clusters`` has them by namespace/name."""
+    """Return the restores whose Cluster still exists with the UID that it had at the restore.
+
+    ``clusters`` has the present Clusters by ``namespace/name``.
+    """
     uids = {name: cluster["metadata"]["uid"] for name, cluster in clusters.items() if cluster}
     return {key: restore for key, restore in restores.items() if restore["uid"] == uids.get(_get_cluster_name(key))}
 
 
 def _get_cluster_name(key: str) -> str:
-    """Return the namespace/name in the key of a database, which may go on with the name of a component."""
+    """Return the ``namespace/name`` in the key of a database, such as ``shop/db`` for ``shop/db component``."""
     return key.partition(" ")[0]
 
 
@@ -177,7 +180,10 @@ def describe_unfinished(client: Client, namespace: str) -> list[Finding]:
 
 
 def _is_halfway(restore: Restore) -> bool:
-    """Return whether this restore may have replaced data, and has not finished."""
+    """Return whether this restore may have replaced data, and has not finished.
+
+    A restore from a member may have done so from its start, and one from a backup once it has ``is_replacing``.
+    """
     has_begun = is_interrupted(restore) or restore.get("is_replacing", False)
     return has_begun and not restore["finished"]
 

@@ -84,9 +84,10 @@ class Roll(ABC):
     def run(self) -> None:
         """Replace Pods and move the leader until no member needs a new Pod and all members work.
 
-        Raises ApiError. Raises ModuleError if a mark forbids a step, if a member is still outdated after four steps, if
-        the database does not work within the option ``wait_timeout``, or if a cluster does not respond for 30 seconds
-        while ``is_new`` is false.
+        The members go one at a time with the leader last, and ``lock`` is called before each step. Raises ApiError.
+        Raises ModuleError if a mark forbids a step, if a member is still outdated after four steps, if the database
+        does not work within the option ``wait_timeout``, or if a cluster does not respond for 30 seconds while
+        ``is_new`` is false.
         """
         counts = Counter[str]()
         while (step := self._await_step()).member:
@@ -101,8 +102,9 @@ class Roll(ABC):
     def _await_step(self) -> Step:
         """Observe the database until the next step is not to wait, and return that step or raise ModuleError.
 
-        The error is raised after the option ``wait_timeout``, or when a cluster has not responded for 30 seconds while
-        ``is_new`` is false. The step is not carried out.
+        The step is to replace a Pod, to move the leader, to refuse, or that the roll is done. The error is raised after
+        the option ``wait_timeout``, or when a cluster has not responded for 30 seconds while ``is_new`` is false. The
+        step is not carried out.
         """
         steps = list[Step]()
         timeout = self.module.spec.wait_timeout

@@ -109,9 +109,10 @@ def _plan(module: Module, client: Client, database: Database, clusters: Mapping[
 
 
 def _list_planned(context: str, clusters: Mapping[str, Any]) -> list[str]:
-    """Describe the fields of Clusters for which the operator would create objects here that a Cluster itself owns.
+    """Return a line for each field ``services`` or ``clusterDefinitionRef`` of the Clusters placed in this context.
 
-    All other objects belong to a Component or an InstanceSet, whose kinds stay unknown in a data plane.
+    For these fields, the operator creates objects that the Cluster itself owns, and that Kubernetes would delete once
+    the data plane has the CRD of stubs. ``clusters`` has the Clusters by ``namespace/name``.
     """
     return [
         f"what {field} of Cluster {key} asks for"
@@ -122,7 +123,10 @@ def _list_planned(context: str, clusters: Mapping[str, Any]) -> list[str]:
 
 
 def _list_owned(client: Client) -> list[str]:
-    """Return the kind and the ``namespace/name`` of each object in a data plane whose owner is a Cluster."""
+    """Return a string ``KIND namespace/name`` for each object in a data plane whose owner is a Cluster.
+
+    Only the kinds that the operator writes are searched, in all namespaces.
+    """
     return [
         "{} {namespace}/{name}".format(kind, **body["metadata"])
         for kind, api in _WRITTEN_BY_OPERATOR.items()
@@ -135,10 +139,10 @@ def _list_owned(client: Client) -> list[str]:
 def delete_stubs(client: Client, is_deleted: Callable[[str], bool], *, dry_run: bool) -> list[str]:
     """Delete the stubs of deleted Clusters whose Pods are gone in one data plane, and the CRD with the last stub.
 
-    ``is_deleted`` gets the ``namespace/name`` of each stub, and says whether its Cluster is deleted. Returns a
-    description of each deleted object. With ``dry_run``, nothing is deleted, and the Pods are assumed to be gone.
-    Raises ApiError, and ModuleError if the CRD does not disappear in time. Nothing is done in a cluster that lacks the
-    minimal CRD of this collection, and foreign stubs stay.
+    ``is_deleted`` gets the ``namespace/name`` of each stub, and says whether its Cluster is deleted. Returns a line for
+    each deleted object, such as ``the stub of Cluster shop/db``. With ``dry_run``, nothing is deleted, and the Pods are
+    assumed to be gone. Raises ApiError, and ModuleError if the CRD does not disappear in time. Nothing is done in a
+    cluster that lacks the minimal CRD of this collection, and foreign stubs stay.
     """
     if client.series is not OLDER or not has_own_crd(client):
         return []
@@ -171,7 +175,10 @@ def _await(client: Client, verb: str, is_done: Callable[[], object]) -> None:
 
 
 def find_missing_stub(client: Client, database: Database) -> list[Finding]:
-    """Return a finding for status if a database needs a stub and this data plane has none. Raises ApiError."""
+    """Return a list with one finding for ``status`` if a database needs a stub and this data plane has none.
+
+    Only a database of KubeBlocks 0.9 needs one. Raises ApiError.
+    """
     if not database.series.needs_stubs or client.get(object_path(make_stub(database.namespace, database.name))):
         return []
     message = f"{client.context} has no stub of its Cluster, so the agent can crash beside a leader there"

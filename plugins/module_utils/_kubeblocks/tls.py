@@ -57,9 +57,9 @@ def _parse_files(secret: Mapping[str, Any] | None) -> dict[str, str]:
 def read_files(control: Client, database: Database, clients: Mapping[str, Client] | None = None) -> dict[str, str]:
     """Return the TLS files of a database, which include private keys and must never be printed.
 
-    They come from the Secret in the control plane. If that lacks them, for example because the control plane is new,
-    they come from the data planes in ``clients``: most data planes with members must have the same files. Raises
-    ApiError, and ModuleError if neither has the files.
+    The result maps names such as ``cert.pem`` to their text. The files come from the Secret in the control plane. If
+    that lacks them, for example because the control plane is new, they come from the data planes in ``clients``: most
+    data planes with members must have the same files. Raises ApiError, and ModuleError if neither has the files.
     """
     path = _get_path(database)
     places = {database.get_context(pod) for pod in database.pods}
@@ -123,11 +123,12 @@ def recover_files(control: Client, clients: Mapping[str, Client], database: Data
 
 
 def update_copies(module: Module, clients: Iterable[Client], copies: Sequence[Copy]) -> bool:
-    """Write the control plane's present TLS files into the mounted Secrets of clusters that return.
+    """Update the Secrets that ``copies`` describe in these data planes to the TLS files of the control plane.
 
-    The certificates there may have expired meanwhile. A copy is skipped in a cluster without a member of its database,
-    and if the control plane lacks its files. Each write is displayed. Returns whether any Secret was missing or
-    outdated. In check mode, nothing is written. Raises ApiError, and ModuleError if a Secret is foreign.
+    This is for clusters that return, whose certificates may have expired meanwhile. A copy is skipped in a cluster
+    without a member of its database, and if the control plane lacks its files. Each write is displayed. Returns whether
+    any Secret was missing or outdated. In check mode, nothing is written. Raises ApiError, and ModuleError if a Secret
+    is foreign.
     """
     control = module.client()
     is_changed = False
@@ -148,8 +149,9 @@ def update_copies(module: Module, clients: Iterable[Client], copies: Sequence[Co
 def list_addresses(client: Client, database: Database, peer_port: int) -> list[str]:
     """Return the addresses of a database's load balancers in one data plane, for its certificate.
 
-    If one of its Services has the type NodePort, the addresses of the members' nodes are included. The result is
-    sorted, has at most 32 entries, and is empty for a data plane without a member. Raises ApiError.
+    The Services for clients count, and those of single members that have ``peer_port``. If one of them has the type
+    NodePort, the addresses of the members' nodes are included. The result is sorted, has at most 32 entries, and is
+    empty for a data plane without a member. Raises ApiError.
     """
     if not database.members_in(client.context):
         return []
@@ -191,12 +193,13 @@ class Renewal:
         return summarize_steps(self._changes)
 
     def update(self) -> dict[str, Any]:
-        """Take steps until the members use current certificates of the present CA, with all necessary names.
+        """Renew a database's certificates if they are due or lack a name, and make its programs load them.
 
         A CA is created if the control plane has none. A change to another CA waits until a person has accepted it and
-        no cluster is marked, and can restart members. Returns ``changed``, ``objects`` and ``diff``. In check mode,
-        nothing is written. Raises ApiError, and ModuleError if the CA cannot be used, if Pods do not load the files in
-        time, or if a renewal is urgent but not possible.
+        no cluster is marked, and can restart members. This takes the Lease before it writes TLS files, and displays
+        each step. Returns ``changed``, ``objects`` and ``diff``. In check mode, nothing is written. Raises ApiError,
+        and ModuleError if the CA cannot be used, if Pods do not load the files in time, or if a renewal is urgent but
+        not possible.
         """
         self.files = read_files(self.module.client(), self.database, self.clients)
         authority = self._require_authority()
@@ -283,7 +286,11 @@ class Renewal:
         return (certificates.get_seconds_left("".join(used).encode()) or 0) / DAY
 
     def _describe(self, authority: Authority, names: set[str], *, was_loaded: bool) -> rules.Facts:
-        """Return the facts about the present files and the CA from which ``choose_step`` decides."""
+        """Return the facts about the present files and the CA from which ``choose_step`` decides.
+
+        ``names`` are those that the certificate must have. ``was_loaded`` says that the last step was LOAD, so that
+        nothing counts as pending.
+        """
         signers = split_certificates(self.files[SIGNERS])
         days = self._count_days()
         own_days = certificates.get_days_left(self.files[CERTIFICATE].encode()) or 0
@@ -300,9 +307,11 @@ class Renewal:
         )
 
     def _take(self, step: str, authority: Authority, names: Collection[str]) -> dict[str, str]:
-        """Return the TLS files as they are after the step TRUST, DISTRUST, ISSUE or REPLACE, without writing them.
+        """Return the TLS files as they are after one step, with PENDING updated, without writing them.
 
-        A new certificate keeps the names of the old certificate if this run cannot know all names.
+        TRUST adds ``authority`` to the trusted CAs, DISTRUST trusts it alone, ISSUE signs new certificates for
+        ``names``, and REPLACE does the last two. New certificates also keep the old names while a cluster is marked, or
+        if the module does not declare the database.
         """
         files = dict(self.files)
         if step != rules.ISSUE:
@@ -412,7 +421,8 @@ def await_files(
 def _find_old_files(client: Client, copy: Copy, reader: Reader, files: Files) -> list[str]:
     """Return a line for each Pod of a reader that does not use the new files yet, and annotate Pods that lack them.
 
-    Containers that do not run are skipped, because they get the new files when they start.
+    This compares checksums in the container, and then runs the reader's ``check``. The annotation makes the kubelet
+    update the files. Containers that do not run are skipped, because they get the new files when they start.
     """
     namespace = copy.database.namespace
     selected = copy.select(files)

@@ -150,8 +150,9 @@ class Volumes:
     def request_pods(self) -> None:
         """Make the operator create the claims and the Pods of members that are missing, without waiting for them.
 
-        If other claims are still smaller than ``size`` and none is growing, this creates the missing claims itself, and
-        sets the operator back to the smallest size. Raises ApiError and ModuleError.
+        This changes an annotation of the InstanceSet. If other claims are still smaller than ``size`` and none is
+        growing, it first creates the missing claims itself with ``size``, and sets the operator back to the smallest
+        size. Raises ApiError and ModuleError.
         """
         claims = self._read_claims()
         if size := choose_size([each for each in claims.values() if each], self.size):
@@ -178,10 +179,10 @@ class Volumes:
 
 
 def choose_size(claims: Sequence[Mapping[str, Any]], size: str) -> str:
-    """Return the smallest request below ``size`` among these claims, with which the operator can create Pods.
+    """Return the smallest size below ``size`` that one of these claims requests, such as ``5Gi``, or "" if none does.
 
-    Returns "" if no claim is smaller. Also returns "" while a claim is growing, because the operator would delete a
-    claim that is growing beyond the smaller size, and create it again.
+    The operator must be set back to that size to create Pods. The result is also "" while a claim is growing, because
+    the operator would delete a claim that is growing beyond the smaller size, and create it again.
     """
     if any(0 < get_capacity(each) < parse_size(get_storage(each["spec"])) for each in claims):
         return ""

@@ -33,8 +33,8 @@ ask "$1" || { sleep 2; ask "$1"; } || echo "closed $1"
 def find_closed_addresses(clients: Mapping[str, Client], database: Database) -> list[Finding]:
     """Return a failure for each cluster in which clients do not reach the primary, or that could not be tried.
 
-    A Pod in each of the clusters in ``clients`` tries the local address of the database, which takes up to 40 seconds.
-    No error is raised for a cluster that does not respond.
+    A Pod in each of the clusters in ``clients`` tries the local address ``NAME.NAMESPACE.svc`` of the database, which
+    takes up to 40 seconds. A cluster that does not respond gives a failure too, and raises no error.
     """
     found, errors = query_all(clients, lambda context: _try_address(clients[context], database), 2 * _SECONDS)
     host = f"{database.name}.{database.namespace}.svc"

@@ -40,11 +40,13 @@ _NEXT = "Writes wait until it has a replica: run repair, with those that have lo
 def restore(module: Module[RestoreSpec], database: Database) -> dict[str, Any]:
     """Make the last member of a PostgreSQL its primary, after a person has accepted the loss of commits.
 
-    Nothing changes if two members have their data and one is the primary, or if a member goes on alone already. Returns
-    the result of the module database_restore, whose ``source`` is the chosen member. Raises ModuleError if the risk is
-    not accepted, or if the database has no primary in the end. ModuleError is also raised if the options name a backup.
-    Check mode only chooses the member. Otherwise this waits for the promotion, and until the members in the option
+    Nothing changes if two members have their data and one is the primary, or if a member goes on alone already. Check
+    mode only chooses the member. Otherwise this waits for the promotion, and until the members in the option
     ``give_up`` have heard of it.
+
+    Returns the result of the module database_restore, whose ``source`` is the chosen member, or empty if nothing has
+    changed. Raises ModuleError if the risk is not accepted, if the database has no primary in the end, or if the
+    options name a backup.
     """
     if module.spec.backup:
         raise ModuleError(f"{database.key}: to restore its backups, add it to the inventory, and run restore.")
@@ -89,7 +91,11 @@ def _go_on(module: Module[RestoreSpec], clients: Mapping[str, Client], database:
 
 
 def _suggest_giving_up(reports: Mapping[str, Report]) -> str:
-    """Return a sentence that suggests ``restore_give_up`` if that would leave one member, or an empty string."""
+    """Return a sentence that suggests ``restore_give_up`` if that would leave one member, or an empty string.
+
+    The sentence names the members whose servers are stopped or starting, and is only returned if exactly one other
+    member has data. It begins with a space, so that it can be appended to a message.
+    """
     pods = list_stopped(reports)
     if not pods or len(list_remaining(reports, pods)) != 1:
         return ""
@@ -99,7 +105,10 @@ def _suggest_giving_up(reports: Mapping[str, Report]) -> str:
 def _choose(
     module: Module[RestoreSpec], database: Database, reports: Mapping[str, Report], cluster: Mapping[str, Any]
 ) -> Report:
-    """Return the report of the one member whose risk is accepted, or raise ModuleError that lists the risks."""
+    """Return the report of the member that a person has allowed to go on alone, by accepting the risk for it.
+
+    Raises ModuleError, which lists the risks on offer, unless the option ``accept`` has the id of exactly one of them.
+    """
     offers = list_offers(reports, get_setup(cluster).scope, get_used_number(cluster), module.spec.give_up)
     accepted = [pod for pod, finding in offers.items() if finding.id in module.spec.accept]
     if len(accepted) == 1:
@@ -129,7 +138,11 @@ def _begin(module: Module, client: Client, database: Database, last: Report) -> 
 
 
 def _await_promotion(module: Module, client: Client, database: Database, last: Report) -> None:
-    """Wait until the last member is a healthy primary on the timeline of its vote, or raise ModuleError."""
+    """Wait until the last member is a healthy primary on the timeline of its vote, or raise ModuleError.
+
+    ``last`` is the report of the member that goes on alone, and ``client`` is for its cluster. The timeout is two
+    minutes.
+    """
 
     def find_missing() -> list[str]:
         now = read_reports({client.context: client}, database).get(last.pod)
@@ -161,5 +174,9 @@ def _await_given_up(module: Module[RestoreSpec], clients: Mapping[str, Client], 
 
 
 def _make_result(source: str, summary: str) -> dict[str, Any]:
-    """Return the result of the module database_restore, which counts as changed if ``source`` names a member."""
+    """Return the result of the module database_restore, which counts as changed if ``source`` names a member.
+
+    The keys are ``changed``, ``source``, ``summary``, ``revision``, which is always 0, and ``given_up``, which is
+    always an empty list.
+    """
     return {"changed": bool(source), "source": source, "revision": 0, "given_up": [], "summary": summary}

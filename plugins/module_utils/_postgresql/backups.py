@@ -62,7 +62,8 @@ class Commands:
     def run(self, command: Callable[..., Any], *arguments: Any, seconds: float = _SECONDS) -> dict[str, Any]:
         """Run a function of the guard's backup_commands.py in the container, and return its dictionary.
 
-        The arguments are sent as JSON, and ``seconds`` is the timeout. Raises CommandError if the command fails, and
+        ``command`` is that function itself, such as ``backup_commands.take``, of which only the name is sent. The
+        arguments are sent as JSON, and ``seconds`` is the timeout. Raises CommandError if the command fails, and
         ApiError if it cannot be run.
         """
         words = make_command(backup_commands, command.__name__)
@@ -77,7 +78,10 @@ class Commands:
 
 
 def _pack(settings: str) -> str:
-    """Return our programs and the settings of the store as a tar file in one line of base64, for _UNPACK."""
+    """Return our programs and the JSON ``settings`` of the store as a gzipped tar file in one line of base64.
+
+    The command _UNPACK reads that line in a temporary Pod. Never print it, because the settings have the keys.
+    """
     files = {places.PROGRAMS / name: text for name, text in read_programs().items()}
     packed = io.BytesIO()
     with tarfile.open(fileobj=packed, mode="w:gz") as archive:
@@ -185,7 +189,10 @@ def read_present_settings(client: Client, database: Database) -> str:
 
 
 def _make_finding(context: str, message: str, cure: str) -> Finding:
-    """Return the refusal which says that the members cannot use the store, with this message and cure."""
+    """Return the refusal which says that the members cannot use the store, with this message and cure.
+
+    Its id is ``postgresql.store``. ``context`` is its subject, which can also be the ``namespace/name`` of a database.
+    """
     return Finding("postgresql.store", context, message, "the members cannot use the store", cure)
 
 
@@ -272,8 +279,9 @@ def back_up(
 def _take(module: Module[BackupSpec], members: list[Commands], cluster: Mapping[str, Any]) -> str:
     """Take a base backup in the first member, test it in the cluster of the second if asked, and return a summary.
 
-    The test only runs with the option ``restore_test``. Raises ModuleError if the backup or its test fails, or if there
-    is no second member for the test. The backup stays in the store if only the test fails.
+    ``members`` run the commands in the healthy members, in the order of preference. The summary names the backup, and
+    counts the expired ones. The test only runs with the option ``restore_test``. Raises ModuleError if the backup or
+    its test fails, or if there is no second member for the test. The backup stays in the store if only the test fails.
     """
     key = parse_database(cluster, POSTGRESQL).key
     first = members[0]
@@ -299,8 +307,9 @@ def _take(module: Module[BackupSpec], members: list[Commands], cluster: Mapping[
 def _prove(module: Module[BackupSpec], client: Client, cluster: Mapping[str, Any]) -> str:
     """Restore and check the archive in a temporary Pod, and return a phrase about its last commit.
 
-    Raises CommandError if the test fails or the cluster lacks the settings of the store, ModuleError if the Pod does
-    not start, and ApiError.
+    The Pod runs in the cluster of ``client``, has a volume like a member's, and is announced on the display. Raises
+    CommandError if the test fails or the cluster lacks the settings of the store, ModuleError if the Pod does not
+    start, and ApiError.
     """
     database = parse_database(cluster, POSTGRESQL)
     setup = get_setup(cluster)

@@ -152,8 +152,9 @@ class Change:
     def _try(self, setup: Setup, members: Members) -> Setup:
         """Run the trial of a setup, and return the setup with the result, or raise ModuleError if it is refused.
 
-        Check mode creates no Pod. It uses the Pod of a member that has the image and the memory, or else warns, skips
-        the trial, and returns the setup with empty ``values``.
+        The trial runs in a temporary Pod. Check mode creates none. It uses the Pod of a member that has the image and
+        the memory, or else warns, skips the trial, and returns the setup with empty ``values``. Another version of
+        Patroni is also checked against that of the coordinator.
         """
         module = self.module
         database = self.database
@@ -205,7 +206,9 @@ class Change:
     def grow(self, growth: Growth, size: str) -> dict[str, Any]:
         """Enlarge or replace the volumes in ``growth`` so that they have this size, and return a module result.
 
-        Check mode only lists the steps. Raises ApiError and ModuleError.
+        The result has ``changed``, and the steps as its ``diff``. The steps are displayed too, which is all that check
+        mode does. Otherwise, if there are any, this takes the Lease, saves the size in the Cluster, and waits for the
+        volumes. Raises ApiError and ModuleError.
         """
         lines = [f"enlarge the volume of {pod} to {size}" for pod in growth.in_place]
         lines += [f"give {pod} a new volume of {size}" for pod in growth.new]
@@ -216,7 +219,10 @@ class Change:
 
 
 def lock_cluster(module: Module, cluster: dict[str, Any], lock: Callable[[], object]) -> None:
-    """Take the Lease, and raise ModuleError if another run has changed the setup since ``cluster`` was read."""
+    """Take the Lease, and raise ModuleError if another run has changed the setup since ``cluster`` was read.
+
+    ``lock`` is the function that takes the Lease. The Cluster is then read again, and only its setup is compared.
+    """
     lock()
     now = module.client().get(object_path(cluster), missing_ok=False)
     if get_setup(now) != get_setup(cluster):
@@ -352,7 +358,11 @@ def serve(roll: SetupRoll, open_coordinator: OpenCoordinator) -> dict[str, Any]:
 
 
 def _describe(module: Module, database: Database, lines: list[str]) -> dict[str, Any]:
-    """Display steps that no Kubernetes object shows, and return a module result with them as its diff."""
+    """Display steps that no Kubernetes object shows, and return a module result with them as its diff.
+
+    Each of the ``lines`` is one step, such as ``restart db-postgresql-0``, and is displayed after the name of the
+    database, with "would" in check mode. The result has ``diff``, and ``changed``, which says whether there are lines.
+    """
     module.display(*(f"{database.key}: {'would ' if module.check_mode else ''}{line}" for line in lines))
     return {"changed": bool(lines), "diff": {"prepared": "\n".join(f"{database.key}: {line}" for line in lines)}}
 
@@ -410,7 +420,11 @@ def _set_first_passwords(roll: SetupRoll) -> bool:
 
 
 def _open_to_clients(module: Module[PostgresqlSpec], client: Client, database: Database) -> dict[str, Any]:
-    """Update the Service of one data plane for clients outside the clusters, and return a module result."""
+    """Update the Service of one data plane for clients outside the clusters, and return a module result.
+
+    The Service is a NodePort or a load balancer for the proxies. The option ``client_exposure`` chooses which, or else
+    the exposure that this context has for clients. A data plane without a member gets no such Service.
+    """
     spec = module.spec
     of_etcd = Contexts(spec)[client.context].clients
     services = derive(ServicesSpec, spec, context=client.context, wait=True, wait_sleep=1.0, **asdict(of_etcd))

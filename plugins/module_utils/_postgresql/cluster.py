@@ -81,7 +81,7 @@ def make_setup(spec: PostgresqlSpec, etcd: Mapping[str, Any] | None, placement: 
 
     The scope is random, so that the database does not find the keys of an earlier one in the coordinator. ``etcd`` is
     the Cluster of the coordinator, whose kind of network the members use too. If it is None, the setup has no etcd
-    hosts, and only serves for checks.
+    hosts, and only serves for checks. ``placement`` only orders the etcd hosts: those in its data planes come first.
     """
     scope = f"{spec.name}-{secrets.token_hex(4)}"
     setup = _add_needs(Setup(scope, etcd_hosts=[], mesh={}, **_select_options(spec)), spec)
@@ -98,7 +98,10 @@ def make_setup(spec: PostgresqlSpec, etcd: Mapping[str, Any] | None, placement: 
 
 
 def _select_options(spec: PostgresqlSpec) -> dict[str, Any]:
-    """Return the fields of a setup that come directly from the module's options."""
+    """Return the fields of a setup that come directly from the module's options.
+
+    The result is by field name. It also has ``backup_image``, which is empty unless the options ask for backups.
+    """
     image = spec.backup.image if is_requested(spec.backup) else ""
     return select_settings(spec) | {"backup_image": image}
 
@@ -106,7 +109,8 @@ def _select_options(spec: PostgresqlSpec) -> dict[str, Any]:
 def _add_needs(setup: Setup, spec: PostgresqlSpec) -> Setup:
     """Return the setup with the extensions, locales, logical slots and number of users that the inventory needs.
 
-    What extensions and slots need stays if they merely leave the inventory, because they still exist then.
+    An extension of ``setup`` is only removed if the inventory says that it is absent, and ``is_logical`` is never
+    turned off. What merely leaves the inventory still exists in the server.
     """
     databases = roles.select(spec.databases).values()
     entries = [each for database in databases for each in roles.list_extensions(database)]
@@ -244,7 +248,8 @@ def make_renewal(
 ) -> Renewal:
     """Return the ``Renewal`` that issues and renews the certificate of this PostgreSQL.
 
-    When the trusted CAs change, it also replaces the proxies, because HAProxy only reads them when it starts.
+    Nothing is issued until its ``create`` or ``update`` is called. When the trusted CAs change, it also replaces the
+    proxies, because HAProxy only reads them when it starts. ``lock`` takes the Lease.
     """
     database = parse_database(cluster, POSTGRESQL)
     load_trust = partial(_replace_proxies, module, clients, cluster)
@@ -256,7 +261,10 @@ def make_renewal(
 def _replace_proxies(
     module: Module, clients: Mapping[str, Client], cluster: Mapping[str, Any], files: Files, _is_down: bool
 ) -> None:
-    """Update the proxies in all these data planes, so that they trust the CAs in ``files``."""
+    """Update the proxies in all these data planes, so that they trust the CAs in ``files``.
+
+    This waits until the proxies of one data plane are ready before it goes on to the next. ``_is_down`` is ignored.
+    """
     for client in clients.values():
         update_proxy(module, client, parse_database(cluster, POSTGRESQL), get_setup(cluster), files)
 
@@ -371,10 +379,10 @@ def write_objects(
 
 
 def list_missing(client: Client, bodies: Sequence[dict[str, Any]]) -> list[dict[str, Any]]:
-    """Return those of these objects that do not exist in the cluster.
+    """Return those of the manifests ``bodies`` whose objects do not exist in the cluster, whatever their content.
 
-    A ComponentDefinition is only written if it is missing. KubeBlocks would not use a definition any more after a
-    change, and the API server adds defaults to it.
+    This serves to write a ComponentDefinition only if it is missing. KubeBlocks would not use a definition any more
+    after a change, and the API server adds defaults to it.
     """
     return [body for body in bodies if client.get(object_path(body)) is None]
 

@@ -55,7 +55,10 @@ from .rules.tls import list_copies
 
 
 def list_archiving(samples: Sequence[MemberSample]) -> dict[str, Archiving]:
-    """Return the state of the backups of each healthy member by Pod, which is empty for a database without backups."""
+    """Return the state of the backups of each healthy member by Pod, which is empty for a database without backups.
+
+    Nothing is listed in the store: the states are taken from the reports in ``samples``.
+    """
     return {pod: each.archiving for pod, each in get_reports(samples).items() if each.is_healthy and each.archiving}
 
 
@@ -105,7 +108,11 @@ class PostgreSQL(Engine):
         return read_member(client, namespace, pod, timeout)
 
     def inspect_member(self, client: Client, namespace: str, pod: str, timeout: float) -> MemberState | None:
-        """Return the state of one member as ``read_member`` does, with its ports, passwords and backups."""
+        """Ask one member for its state, with the verifiers of our roles, its backups and the ports of its proxies.
+
+        Returns None if neither its Patroni nor its guard responds. ``timeout`` is the seconds for one answer. Raises
+        ApiError.
+        """
         return inspect_member(client, namespace, pod, timeout)
 
     def inspect(self, clients: Clients, database: Database, samples: Sequence[MemberSample]) -> list[Finding]:
@@ -150,11 +157,20 @@ class PostgreSQL(Engine):
         return list_copies(cluster)
 
     def repair(self, module: Module[RepairSpec], database: Database) -> Result:
-        """Repair the broken members of a PostgreSQL, and return the result of ``database_repair``."""
+        """Repair the broken members of a PostgreSQL, and return the result of ``database_repair``.
+
+        A broken member gets a new Pod, a new copy of the data or, if the options name it, a new volume. The result has
+        ``changed``, ``steps``, ``left_out`` and ``table``. Check mode only lists the steps. Otherwise this raises
+        ModuleError unless all members outside marked clusters work in the end.
+        """
         return repair(module, database)
 
     def prepare_takeover(self, control: Client, clients: Clients, cluster: Body, operator_namespace: str) -> Body:
-        """Write what the Cluster of a PostgreSQL needs in a new control plane, and return the Cluster to create."""
+        """Write what the Cluster of a PostgreSQL needs in a new control plane, and return the Cluster to create.
+
+        ``cluster`` is the saved copy, and the result is that copy with a newly rendered spec. The ComponentDefinition
+        and the record of setups go to the control plane, and the ConfigMaps to the data planes. No Pod changes.
+        """
         return prepare_takeover(control, clients, cluster, operator_namespace)
 
     def get_coordinator(self, cluster: Body) -> str:
@@ -201,7 +217,11 @@ class PostgreSQL(Engine):
         return make_probe(apis)
 
     def parse_probe(self, text: str) -> MemberView:
-        """Return what a member sees of the other members and the API servers, from the output of its probe."""
+        """Return what a member sees of the other members and the API servers, from the output of its probe.
+
+        The key ``api`` says by context whether the API server responds, ``peers`` says that by member, and ``reads``
+        says whether the member itself works. An unreadable ``text`` gives empty or false values, and no error.
+        """
         return parse_view(text)
 
     def check_replicas(self, replicas: int) -> list[Finding]:
@@ -223,7 +243,11 @@ class PostgreSQL(Engine):
         return {"securityContext": POD_SECURITY, "containers": [container | {"securityContext": CONTAINER_SECURITY}]}
 
     def make_proxy_templates(self, name: str, image: str, resources: Mapping[str, Any]) -> list[dict[str, Any]]:
-        """Return a reduced Pod template for each proxy in one data plane, for the checks of ``preflight``."""
+        """Return a reduced Pod template for each proxy in one data plane, for the checks of ``preflight``.
+
+        These are two equal templates, in which both containers, haproxy and pgbouncer, have this image and these
+        resources. ``name`` is that of the database, and becomes a label.
+        """
         container = {"image": image, "resources": resources, "securityContext": CONTAINER_SECURITY}
         containers = [container | {"name": each} for each in ("haproxy", "pgbouncer")]
         spec = {"securityContext": POD_SECURITY, "containers": containers}

@@ -68,9 +68,11 @@ def fence_replaced_clusters(
 
 
 def lock_out(roll: MemberRoll, pods: Sequence[str], open_coordinator: OpenCoordinator, *, is_confirmed: bool) -> None:
-    """Give the members that this roll knows new passwords, and end their replication to the old members ``pods``.
+    """Change the passwords that the members share, and end the replication to the old members ``pods``.
 
-    ``is_confirmed`` says whether a replica must have the new passwords. Raises ApiError and ModuleError.
+    The new passwords are random, and only reach the clusters of ``roll``, which must leave out those of the old
+    members. This takes the Lease, and must not be called in check mode. ``is_confirmed`` says whether a replica must
+    have the new passwords. Raises ApiError and ModuleError.
     """
     rotate_passwords(
         roll, {account: make_password() for account in OF_MEMBERS}, open_coordinator, is_confirmed=is_confirmed

@@ -61,8 +61,9 @@ def show_times(module: Module[PostgresqlSpec]) -> None:
 def check_restore(module: Module[PostgresqlSpec], cluster: Mapping[str, Any] | None) -> None:
     """Raise ModuleError if the option ``restore``, or its absence, does not fit the state of the database.
 
-    A restore needs a valid time and a store, and never overwrites a database. A database whose restore is unfinished
-    cannot be changed. ``cluster`` is None if the database does not exist.
+    With the option, it is raised for an invalid time, without a store, and for an existing database, unless that has an
+    unfinished restore. Without the option, it is raised if the database has an unfinished restore. ``cluster`` is None
+    if the database does not exist.
     """
     spec = module.spec
     key = spec.key
@@ -79,7 +80,11 @@ def check_restore(module: Module[PostgresqlSpec], cluster: Mapping[str, Any] | N
 
 
 def _suggest(key: str, unfinished: Mapping[str, Any]) -> str:
-    """Return a sentence with the command that continues an unfinished restore."""
+    """Return a sentence with the command that continues an unfinished restore.
+
+    ``key`` is the ``namespace/name`` of the new database, and ``unfinished`` is the field ``restore`` of its setup. The
+    sentence also offers to uninstall the database instead.
+    """
     request = unfinished["request"]
     time = "" if request["target"] is None else f" -e restore_target_time={format_target_time(request['target'])}"
     options = f"-e restore_name={key.partition('/')[2]} -e restore_backup={request['scope'] or 'latest'}{time}"

@@ -30,8 +30,9 @@ def move_home(
 ) -> bool:
     """Switch the primary over to the member in its home, and return whether it has moved or would move.
 
-    Nothing happens if the database has no home, or if the primary is there. An obstacle, such as a cordoned node, is
-    only displayed. ``members`` must just have been read. Raises ApiError and ModuleError if the switchover fails.
+    Nothing happens if the database has no home, or if the primary is there. An obstacle, such as a cordoned node or a
+    person's switchover, is only displayed, and the result is False. ``members`` must just have been read. ``lock``
+    takes the Lease before the switchover. Raises ApiError and ModuleError if the switchover fails.
     """
     database = parse_database(cluster, POSTGRESQL)
     home = get_setup(cluster).primary

@@ -66,9 +66,10 @@ class Switchover(LeaderMove):
     def _request(self, leader: Candidate, body: Mapping[str, str]) -> None:
         """Send the request for a switchover to the primary, and repeat it briefly if Patroni sees no candidate.
 
-        Patroni learns from the coordinator that a member has started, which takes a round of its loop. It stops nothing
-        when it refuses for that reason. Raises ApiError if Patroni refuses for another reason, or still refuses after
-        six seconds.
+        ``body`` has the Pod of the ``leader``, and may have that of a ``candidate``. The poolers pause first. Patroni
+        learns from the coordinator that a member has started, which takes a round of its loop. It stops nothing when it
+        refuses for that reason. Raises ApiError if Patroni refuses for another reason, or still refuses after six
+        seconds.
         """
         client = self.clients[leader.context]
         deadline = time.monotonic() + _NEWS_SECONDS
@@ -86,7 +87,12 @@ class Switchover(LeaderMove):
         return read_reports(clients, self.database, asks_server=True).get(member.pod)
 
     def _are_replicas_equal(self, leader: Candidate, lsn: int) -> bool:
-        """Return whether both replicas are equally welcome as the primary, and both have replayed up to ``lsn``."""
+        """Return whether both replicas are equally welcome as the primary, and both have replayed up to ``lsn``.
+
+        They are not equally welcome if a certain member was requested, or if the cluster of one is avoided or marked.
+        Otherwise the members are asked, and all three must be healthy and have reached ``lsn``, a WAL position in
+        bytes.
+        """
         if self.requested or {*self.avoided, *self.marked} & {*self.database.placement} - {leader.context}:
             return False
         reports = read_reports(self.clients, self.database, asks_server=True)
@@ -129,14 +135,22 @@ class Switchover(LeaderMove):
         return lsn
 
     def _await_or_refuse(self, leader: Candidate, find_missing: Callable[[], list[str]]) -> None:
-        """Wait until ``find_missing`` returns nothing, or raise ApiError which says that nothing was stopped."""
+        """Wait up to a minute until ``find_missing`` returns no lines, or raise ApiError with the first of them.
+
+        The error says that the primary cannot be moved, and that nothing was stopped. ``leader`` only gives it its
+        context.
+        """
         if missing := wait_until(find_missing, _CATCH_UP_SECONDS):
             reason = f"after {_CATCH_UP_SECONDS:g} s, {missing[0]}"
             hint = "Nothing was stopped. Run again later."
             raise ApiError(leader.context, "move the primary of", self.database.key, reason, hint=hint)
 
     def _await_promotion(self, leader: Candidate) -> Candidate | None:
-        """Wait until an acceptable member is the primary and return it, or raise ApiError after the timeout."""
+        """Wait up to a minute until no further move of the primary is needed, and return the new primary.
+
+        That is the requested member, or else one outside the avoided clusters. ``leader`` is the former primary, and
+        only gives its context to the ApiError that is raised after the minute.
+        """
         choices = list[LeaderChoice]()
 
         def find_missing() -> list[str]:

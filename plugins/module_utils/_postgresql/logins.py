@@ -136,7 +136,10 @@ class LoginSecrets:
             self.failures.append(str(problem))
 
     def _apply(self, client: Client, steps: Sequence[Change | Removal]) -> None:
-        """Carry out these steps unless in check mode, and add them to ``written``."""
+        """Carry out these writes and deletions in one cluster, after taking the Lease, and add them to ``written``.
+
+        Check mode only adds them.
+        """
         for step in steps:
             if not self.module.check_mode:
                 self.lock()
@@ -147,8 +150,9 @@ class LoginSecrets:
 def _plan(client: Client, body: dict[str, Any]) -> Sequence[Change | Removal]:
     """Return the steps that write a Secret, which delete it first if it differs and is immutable.
 
-    Raises ModuleError if the existing Secret lacks our labels. The Secret of a PostgreSQL of the same name in another
-    namespace has other labels too.
+    ``body`` is the desired Secret. The existing one is read, nothing is written, and there are no steps if the two
+    agree. Raises ModuleError if the existing Secret lacks our labels. The Secret of a PostgreSQL of the same name in
+    another namespace has other labels too.
     """
     observed = client.get(object_path(body))
     labels = body["metadata"]["labels"]

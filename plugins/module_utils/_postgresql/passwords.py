@@ -44,7 +44,11 @@ def make_password() -> str:
 
 
 def make_passwords() -> dict[str, str]:
-    """Return the content of the Secret of passwords for a new database, with a random password for each account."""
+    """Return the content of the Secret of passwords for a new database, with a random password for each account.
+
+    The keys are the accounts, such as ``postgres``. The keys for a change of passwords, such as ``postgres.other`` and
+    ``step``, are there too, and are empty.
+    """
     return complete_passwords({account: make_password() for account in ACCOUNTS})
 
 
@@ -87,8 +91,8 @@ def set_passwords(
 ) -> None:
     """Create our roles in the primary or restore their rights, and set these passwords, which are by role.
 
-    ``existing`` are the roles that the primary has, and ``version`` is the major version of PostgreSQL. The commit does
-    not wait for a replica. Raises ApiError.
+    ``primary`` is the name of its Pod, and ``client`` is for its cluster. ``existing`` are the roles that the primary
+    has, and ``version`` is the major version of PostgreSQL. The commit does not wait for a replica. Raises ApiError.
     """
     verifiers = _make_verifiers(database, passwords)
     first = make_role_statements(existing, version)

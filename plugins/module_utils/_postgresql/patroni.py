@@ -62,9 +62,10 @@ _SIZE_QUERY = "SELECT sum(pg_database_size(oid)) FROM pg_database"
 
 
 def read_member(client: Client, namespace: str, pod: str, timeout: float) -> MemberState | None:
-    """Return the state of one member, or None if neither its Patroni nor its guard responds yet.
+    """Ask one member for its state, and return it, or None if neither its Patroni nor its guard responds yet.
 
-    Raises ApiError.
+    The state has the role, the health, the sizes and the ``report`` of the member. ``timeout`` is the seconds for one
+    answer. Raises ApiError.
     """
     queries = {"server": _SERVER_QUERY, "size": _SIZE_QUERY}
     return parse_state(pod, _read(client, namespace, pod, timeout, queries))
@@ -102,8 +103,9 @@ def try_ports(client: Client, namespace: str, pod: str) -> list[int]:
 def time_addresses(client: Client, namespace: str, pod: str, targets: Sequence[Target], seconds: float) -> Times:
     """Measure how long a member takes to open a TCP connection to each target.
 
-    Returns the median in milliseconds by ``host:port``, with None for a target that was not reached. The result is
-    empty if the command fails, as it does in a Pod that is too old for it. ``seconds`` is the timeout. Raises ApiError.
+    Each target has a ``host`` and a ``port``. Returns the median in milliseconds by ``host:port``, with None for a
+    target that was not reached. The result is empty if the command fails, as it does in a Pod that is too old for it.
+    ``seconds`` is the timeout. Raises ApiError.
     """
     names = [*map(format_host_port, targets)]
     code, output = client.execute(namespace, pod, POSTGRESQL, _make_command(commands.time_connections, *names), seconds)
@@ -132,7 +134,11 @@ def _make_command(function: Callable[..., None], *arguments: str) -> list[str]:
 
 
 def _read(client: Client, namespace: str, pod: str, timeout: float, queries: Mapping[str, str]) -> MemberReport:
-    """Return the report of a member, with the values of these SQL queries under their names. Raises ApiError."""
+    """Ask a member for its report, and let it run these SQL ``queries``, which are by name.
+
+    The report has the value of each query that has succeeded in ``answers``, and is empty if the member prints no valid
+    one. ``timeout`` is the seconds for one answer. Raises ApiError.
+    """
     command = _make_command(commands.report, f"{timeout:g}", json.dumps(queries))
     return _ask(client, namespace, pod, command, 3 * timeout)
 
@@ -224,9 +230,11 @@ def release(client: Client, namespace: str, pod: str) -> None:
 
 
 def change_volume(client: Client, namespace: str, pod: str, command: str) -> None:
-    """Run a command of _guard/volume.py in a member: ``delete-data``, ``use-reserve`` or ``renew-reserve``.
+    """Delete the data of a member, or free or renew the reserve on its volume, as ``command`` says.
 
-    For the first two, ``hold`` must have stopped the member. Raises ApiError if the command fails.
+    ``command`` is ``delete-data``, ``use-reserve`` or ``renew-reserve``. The server starts read-only after
+    ``use-reserve``, until ``renew-reserve``. For the first two, ``hold`` must have stopped the member. Raises ApiError
+    if the command fails.
     """
     _run(client, namespace, pod, command.replace("-", " "), make_command(volume, command))
 
@@ -255,7 +263,10 @@ def may_copy(client: Client, namespace: str, pod: str, primary: str) -> bool:
 
 
 def _run(client: Client, namespace: str, pod: str, verb: str, command: Sequence[str], stdin: str = "") -> str:
-    """Run a command in a member and return its output, or raise ApiError with ``verb`` in the message if it fails."""
+    """Run a command in a member and return its output, or raise ApiError with ``verb`` in the message if it fails.
+
+    ``command`` begins with the program, and gets a minute. ``verb`` is a phrase for the action, such as ``run SQL``.
+    """
     code, output = client.execute(namespace, pod, POSTGRESQL, command, _WRITE_SECONDS, stdin)
     if code:
         reason = make_line(output) or f"exit code {code}"

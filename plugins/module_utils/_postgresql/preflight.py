@@ -69,7 +69,10 @@ def check_new_database(
 
 
 def _plan_etcd(spec: PostgresqlSpec, planned: PlannedEtcd, contexts: Contexts) -> Database:
-    """Return the coordinator that ``site`` would create, as the option ``preflight`` describes it."""
+    """Return the coordinator that ``site`` would create, as the option ``preflight`` describes it.
+
+    Its name is from the option ``etcd``. Without a planned placement, it is in all data planes. No cluster is asked.
+    """
     namespace, _slash, name = spec.etcd.partition("/")
     return Database(namespace, name, "etcd", planned.placement or contexts.data, planned.replicas)
 

@@ -169,7 +169,11 @@ def _delete_labelled(
 
 
 def _list_secret_names(database: Database) -> list[str]:
-    """Return the names of the Secrets that this collection creates in the namespace of a PostgreSQL for its own use."""
+    """Return the names of the Secrets that this collection creates in the namespace of a PostgreSQL for its own use.
+
+    These have its passwords, the settings of its store, its client certificate for the coordinator, its CA, its
+    certificate and its record of logins. The Secrets of applications are not among them.
+    """
     return [
         get_secret_name(database),
         get_store_secret_name(database),
@@ -181,7 +185,10 @@ def _list_secret_names(database: Database) -> list[str]:
 
 
 def _list_named(client: Client, path: str, prefix: str) -> list[str]:
-    """Return the paths of the objects under ``path`` whose names have this prefix, unless they are being deleted."""
+    """Return the paths of the objects under ``path`` whose names have this prefix, unless they are being deleted.
+
+    ``path`` is the API path of a collection, which is listed in the cluster. Each result is ``path/name``.
+    """
     found = [each["metadata"] for each in client.list(path, metadata_only=True)]
     return [
         f"{path}/{each['name']}"
@@ -196,7 +203,8 @@ def delete_unused(
     """Delete the ComponentDefinitions and ConfigMaps of earlier setups, and return whether any were deleted.
 
     If backups are off, the Secret with the keys of the store is deleted too. Call this only when all Pods are of the
-    present setup. Nothing is deleted if another run has changed the setup meanwhile. Raises ApiError.
+    present setup. Nothing is deleted if another run has changed the setup meanwhile. Raises ApiError. ``lock`` takes
+    the Lease, and is only called if there is something to delete. This must not be called in check mode.
     """
     trusted = read_files(control, database)[TRUSTED]
     files = [(each, path) for each in clients.values() for path in _list_other_files(each, database, setup, trusted)]
@@ -217,7 +225,11 @@ def delete_unused(
 
 
 def _list_other_files(client: Client, database: Database, setup: Setup, trusted: str) -> list[str]:
-    """Return the paths of the database's ConfigMaps in one data plane that the present setup does not render."""
+    """Return the paths of the database's ConfigMaps in one data plane that the present setup does not render.
+
+    These are API paths. ``trusted`` are the present CA certificates, on which the name of the proxies' ConfigMap
+    depends.
+    """
     rendered = [*render(database, setup, "").config_maps, *make_proxy(database, setup, client.context, trusted)]
     path = collection_path("v1", "ConfigMap", database.namespace)
     labels = {**OWN_LABELS, LABEL: database.name}

@@ -110,7 +110,11 @@ class Repair(MemberRoll):
         return True
 
     def adjust(self) -> None:
-        """Make the corrections that need no new Pod, and also drop the physical slots whose WAL is gone."""
+        """Start members that a killed run has left stopped, ask for missing claims and Pods, and drop lost slots.
+
+        A lost slot is a physical replication slot whose WAL is gone. These corrections replace no Pod. They take the
+        Lease, and are added to ``steps``.
+        """
         super().adjust()
         self._drop_lost_slots()
 
@@ -135,12 +139,14 @@ class Repair(MemberRoll):
         return [] if primary and primary.report and primary.report.confirming else self.members.find_problems()
 
     def choose_cures(self, named: Sequence[str]) -> None:
-        """Watch the members for up to 30 seconds while any does not work, and choose and announce a cure for each.
+        """Watch the members for up to 30 seconds while any does not work, and choose and announce their cures.
 
-        ``named`` are the members that may get new volumes. If passwords are wrong, they are reset, and no cure is
-        chosen. Except in check mode, the corrections of ``adjust`` are made first. A member gets only one cure in a
-        run, except that a new copy of the data may follow a new Pod. The cures are only remembered here, and
-        ``replace`` applies them. Raises ModuleError if a cure is needed while Patroni is paused.
+        A cure is a new Pod, a new copy of the data or, only for the members in ``named``, a new volume. It is only
+        remembered here, and ``replace`` applies it. A member gets one cure in a run, except that a new copy may follow
+        a new Pod. Raises ModuleError if a cure is needed while Patroni is paused.
+
+        Except in check mode, this also writes: it first makes the corrections of ``adjust``, and if passwords are
+        wrong, it resets them instead of choosing cures.
         """
         if not self.module.check_mode:
             self.observe()  # this starts a member that a killed run has left stopped
@@ -209,7 +215,10 @@ class Repair(MemberRoll):
         self.steps += [f"let {pod} write again" for pod in self.allow_writes()]
 
     def _rank(self, member: RollMember) -> tuple[bool, int]:
-        """Return the key by which a member is sorted among those that wait for a cure."""
+        """Return the sort key of a member that waits for a cure: new Pods come first, and then the oldest votes.
+
+        The key is a pair of whether the cure is another one than a new Pod, and the number of the member's vote.
+        """
         return rank_cure(self.members.by_pod[member.pod], self._cures[member.pod][0])
 
     def _cure_members(self, named: Sequence[str]) -> None:
@@ -264,7 +273,11 @@ def repair(module: Module[RepairSpec], database: Database) -> dict[str, Any]:
 
 
 def _check_options(module: Module[RepairSpec], database: Database, clients: Mapping[str, Client]) -> None:
-    """Raise ModuleError for options that are only for etcd, and for new volumes of unknown or marked members."""
+    """Raise ModuleError for options that are only for etcd, and for new volumes of unknown or marked members.
+
+    The options for etcd are ``marked``, ``compact`` and ``cluster_id``. A member counts as marked if ``clients`` lacks
+    its context.
+    """
     of_etcd = {"marked": module.spec.marked, "compact": module.spec.compact, "cluster_id": module.spec.cluster_id}
     if used := [name for name, value in of_etcd.items() if value]:
         raise ModuleError(f"{database.key}: repair_{used[0]} is only for etcd. Leave it out.")
@@ -275,7 +288,11 @@ def _check_options(module: Module[RepairSpec], database: Database, clients: Mapp
 
 
 def _format_members(database: Database, members: Members) -> list[str]:
-    """Return the lines of a table with the name, the context and the state of each member."""
+    """Return the lines of a table with the name, the context and the state of each member.
+
+    The first line is the header. The state is the member's error or role, or ``no Pod``. Members in marked clusters are
+    left out.
+    """
     states = {each["pod"]: each["error"] or each["role"] for each in members.samples}
     rows = [(pod, database.get_context(pod), states.get(pod, "no Pod")) for pod in members.by_pod]
     return format_table([("MEMBER", "CONTEXT", "STATE"), *rows])

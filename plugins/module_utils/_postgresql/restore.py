@@ -80,7 +80,11 @@ def get_request(module: Module[PostgresqlSpec]) -> dict[str, Any]:
 def _ask_store(
     module: Module[PostgresqlSpec], pod: Commands, origin: str, command: Callable[..., Any], *arguments: Any
 ) -> dict[str, Any]:
-    """Run one of the guard's backup commands on the origin's folder, and return its answer or raise ModuleError."""
+    """Run one of the guard's backup commands on the origin's folder, and return its answer or raise ModuleError.
+
+    ``origin`` is the ``namespace/name`` of the database that was backed up. ``command`` is a function of
+    backup_commands.py, which runs in ``pod`` with the origin's folder in the bucket, followed by ``arguments``.
+    """
     try:
         return pod.run(command, get_folder(module.spec.backup, origin), *arguments)
     except CommandError as problem:
@@ -93,8 +97,9 @@ def _ask_store(
 def list_times(module: Module[PostgresqlSpec], pod: Commands) -> list[str]:
     """Return the lines of a table with the times to which the archives of the origin's name can be restored.
 
-    If the origin still exists, a last line names its archive. The list is empty if there is no archive. Raises
-    ModuleError if the store cannot be read.
+    The origin is the database whose backups are restored, and ``pod`` reads the store. If the origin still exists, a
+    last line names its archive. The list is empty if there is no archive. Raises ModuleError if the store cannot be
+    read.
     """
     request = get_request(module)
     archives = _ask_store(module, pod, request["origin"], backup_commands.describe, request["target"])["archives"]
@@ -106,7 +111,10 @@ def list_times(module: Module[PostgresqlSpec], pod: Commands) -> list[str]:
 
 
 def _read_origin(module: Module, key: str) -> dict[str, Any] | None:
-    """Return the Cluster of the origin, or None if it is gone or a restore under its name has begun."""
+    """Read the Cluster ``key``, and return it, or None if it is gone or is itself still being restored.
+
+    ``key`` is the ``namespace/name`` of the origin, which is the database whose backups are restored.
+    """
     cluster = module.client().get(cluster_path(*key.split("/")))
     return cluster if cluster and not get_setup(cluster).restore else None
 
@@ -157,7 +165,12 @@ def choose_source(module: Module[PostgresqlSpec], clients: Mapping[str, Client],
 
 
 def _choose_cure(*, has_times: bool, has_archive: bool, is_living: bool) -> str:
-    """Return the advice for a refused restore, which depends on what the store has and on whether WAL is awaited."""
+    """Return the advice for a refused restore, which depends on what the store has and on whether WAL is awaited.
+
+    The first case that applies decides. Without ``has_times``, the store has no archive: check the name. Without
+    ``has_archive``, none could be chosen: set ``restore_backup``. With ``is_living``, the origin may still add WAL: run
+    again. Otherwise the advice is to set ``restore_target_time``.
+    """
     if not has_times:
         return "Check its name and backup_s3."
     if not has_archive:
@@ -222,7 +235,8 @@ def await_data(
 ) -> str:
     """Wait until a restored database has an elected primary, and return a summary of what was restored.
 
-    ``restore`` is that field of its setup. Raises ModuleError if the restore fails or takes too long.
+    The summary is a text with the archive, the time of the last commit and the SQL databases. ``restore`` is that field
+    of the setup. Raises ModuleError if the restore fails, or exceeds the timeout of the option ``restore``.
     """
     result = dict[str, Any]()
     seconds = get_restore_source(module).timeout
@@ -249,7 +263,10 @@ def await_data(
 
 
 def get_restore_source(module: Module[PostgresqlSpec]) -> RestoreSource:
-    """Return from what the database is to be restored, or raise ModuleError if this run is no restore."""
+    """Return the option ``restore``, with its origin, backup, target time and timeout.
+
+    Raises ModuleError if that option is not set.
+    """
     if module.spec.restore is None:
         raise ModuleError(f"{module.spec.key}: cannot restore it, because no backup was named. Run restore.")
     return module.spec.restore

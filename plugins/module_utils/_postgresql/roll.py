@@ -236,7 +236,10 @@ class SetupRoll(MemberRoll):
         self._reloaded, self._patched = time.monotonic(), float("-inf")
 
     def read(self) -> Members:
-        """Read all members again and return them, or use up the reading in ``known`` if there is one."""
+        """Return the members and keep them in ``members``: from ``known`` if that is set, or else read again.
+
+        ``known`` is a reading that the caller has just made. It is cleared, so that it serves only once.
+        """
         self.members = self.known or super().read()
         self.known = None
         return self.members
@@ -267,7 +270,10 @@ class SetupRoll(MemberRoll):
         return [] if is_known else ["the operator has not processed the new definition"]
 
     def observe(self) -> RollView:
-        """Read and correct the members as ``MemberRoll.observe`` does, and return the view for the next step.
+        """Read the members, make the corrections of ``adjust``, and return the view for the next step of the roll.
+
+        The corrections replace no Pod, and include giving the parameters to Patroni. Raises ModuleError if a member
+        must be replaced while Patroni is paused.
 
         In this view, a member that has not read its parameters is a problem. So no member that works is replaced before
         all have read the parameters, or the order could be wrong. That does not hold while the parameters wait for Pods
@@ -283,7 +289,8 @@ class SetupRoll(MemberRoll):
         """Return whether a member's server has read the parameters of the setup.
 
         If a patch only takes back what somebody has changed in Patroni, the server had loaded the same parameters
-        before. So shortly after a patch, the member must also show no differences.
+        before. So for 16 seconds after a patch, its Patroni must also have the new settings, and no parameter may be
+        overridden.
         """
         is_early = time.monotonic() - self._patched < 2 * _RELOAD_SECONDS
         seen = member.report.settings if member.report else {}
@@ -291,9 +298,11 @@ class SetupRoll(MemberRoll):
         return member.has_loaded(self.setup) and not (is_early and is_behind)
 
     def adjust(self) -> None:
-        """Make the corrections that need no new Pod, and give the parameters to Patroni and to each server.
+        """Give the parameters of the setup to Patroni, and tell each server that has not read them to reload.
 
-        The parameters are held back while they wait for Pods with more memory.
+        The parameters are held back while they wait for Pods with more memory. In any case, this first starts the
+        members that a killed run has left stopped, and asks the operator for missing claims and Pods. No Pod is
+        replaced.
         """
         super().adjust()
         if must_delay_parameters(self.members, self.setup):

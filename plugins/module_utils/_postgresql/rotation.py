@@ -41,7 +41,10 @@ from .rules.setup import get_setup
 
 
 def _list_copies(database: Database) -> list[Copy]:
-    """Return which keys of the Secret of passwords the members and the poolers mount, and how to check them."""
+    """Return which keys of the Secret of passwords the members and the poolers mount, and how to check them.
+
+    The result has two ``Copy`` objects, first for the members and then for the poolers. No Secret is read.
+    """
     members = Reader(POSTGRESQL, database.labels, check=make_command(commands, commands.try_patroni.__name__))
     poolers = Reader("pgbouncer", {LABEL: database.name}, f"{database.name}-proxy-")
     return [
@@ -129,7 +132,9 @@ def _change_servers(
 ) -> None:
     """Set the new passwords in the primary and in the coordinator.
 
-    ``new`` is by account, and has an empty string for a password that stays.
+    ``new`` is by account, and has an empty string for a password that stays. With ``is_confirmed``, the commit waits
+    for a replica. The Secrets are not written. Raises ModuleError if no primary answers, or if the coordinator does not
+    exist.
     """
     roll.read()
     primary = roll.await_primary("change its passwords")
@@ -211,7 +216,7 @@ def _update_database(module: Module[FailoverSpec], clients: Mapping[str, Client]
 
 
 def _update_logins(secrets: logins.LoginSecrets, known: Logins) -> Writes:
-    """Update the Secrets of all these logins, and return the writes.
+    """Write the applications' Secrets for the logins in ``known``, delete obsolete ones, and return the writes.
 
     What fails in the namespace of a team only causes a warning, because no team may keep a cluster from returning.
     """

@@ -28,14 +28,19 @@ _SECONDS = 180.0
 
 
 def make_probe_settings(setup: Setup) -> dict[str, Any]:
-    """Return the settings for a temporary Pod, which is scheduled like the members and runs as their user."""
+    """Return the settings for a temporary Pod, which is scheduled like the members and runs as their user.
+
+    These are the Pod settings of the setup, such as its tolerations, together with a ``securityContext``.
+    """
     return {**setup.pod_settings, "securityContext": POD_SECURITY}
 
 
 def try_in_new_pod(module: Module, client: Client, database: Database, setup: Setup) -> tuple[Setup, list[Finding]]:
     """Run the trial of a setup in a temporary Pod, and return the setup with the result, and the findings.
 
-    Raises ApiError, and ModuleError if the Pod does not start.
+    The trial starts an empty PostgreSQL with the image and the parameters. The returned setup has new ``tried``,
+    ``patroni`` and ``values``. Refusals are returned, and not raised. Raises ApiError, and ModuleError if the Pod does
+    not start.
     """
     seconds = module.spec.wait_timeout + 2 * _SECONDS
     # An empty server only touches a small part of its buffers.

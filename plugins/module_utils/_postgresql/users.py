@@ -128,7 +128,7 @@ class Users:
         return Declared(self.roll.database.key, self.roll.setup.scope, entry, catalog)
 
     def _lock(self) -> None:
-        """Take the Lease, and check that the record of logins is still as it was read.
+        """Take the Lease, and raise ModuleError if another run has changed the record of logins since it was read.
 
         A run only takes the Lease for its first write, so another run may have come in between.
         """
@@ -142,7 +142,11 @@ class Users:
             raise ModuleError(f"{roll.database.key}: another run has just changed its users. Run again.")
 
     def _record(self, logins: Logins) -> Writes:
-        """Save these logins as the record of logins, unless in check mode, and return the writes."""
+        """Save these logins as the record of logins, unless in check mode, and return the writes.
+
+        The record goes to the control plane and beside each member. The Lease is taken if anything is written. The
+        writes are empty if nothing differs.
+        """
         roll = self.roll
         writes = plan_record(roll.control, roll.clients, roll.database, logins)
         if writes and not roll.module.check_mode:
@@ -153,10 +157,11 @@ class Users:
     def _choose_logins(self, recorded: Logins, catalog: Catalog) -> dict[str, Login]:
         """Return the logins to record, with the password, namespaces and planned SQL database of each user.
 
-        The result is by user, and also has the recorded users that the inventory no longer has as present. Passwords
-        are generated where needed. A user that was made with SQL keeps its password and gets no login, unless a Secret
-        needs a known password or a new one is asked for. The choice of each SQL database is reported with
-        ``_report_database``.
+        The result is by user, and keeps the ``recorded`` users that have left the inventory. A password comes from the
+        inventory, or else from the record, and is generated if neither has one or a new one is asked for. A user that
+        has got its password with SQL gets no login, unless a Secret needs a known password or a new one is asked for.
+
+        A new choice of a SQL database is announced, which takes the Lease, and an unclear one is added to ``failures``.
         """
         chosen = dict(recorded)
         for name, user in select(self.users).items():
@@ -175,8 +180,10 @@ class Users:
     def _report_database(self, user: Entry, database: str, recorded: str) -> None:
         """Announce a new SQL database in a user's Secrets, or report that the choice is unclear or looks outdated.
 
-        An unclear choice is added to ``failures``, and an outdated one causes a warning. Nothing happens for a user
-        without ``secret_namespaces``. This is said in words because ``--diff`` hides all values of a Secret.
+        ``database`` is the choice, which is empty if unclear, and ``recorded`` is what the Secrets have now. An unclear
+        choice is added to ``failures``. An unchanged one causes a warning if it is neither the user's first database
+        any more, nor its ``secret_database``. Nothing happens for a user without ``secret_namespaces``. This is said in
+        words because ``--diff`` hides all values of a Secret.
         """
         if not user["secret_namespaces"]:
             return
@@ -274,7 +281,11 @@ class Users:
         return self._run(handover)
 
     def _check_template(self, entry: Entry) -> bool:
-        """Return whether this new SQL database may be copied from its template, and note a failure if not."""
+        """Return whether this new SQL database may be copied from its template, and note a failure if not.
+
+        It may if the entry names no template, or template0. Another template must exist, and have no code of other
+        teams unless a person has accepted that risk. The failure is added to ``failures``.
+        """
         if entry["template"] in ("", "template0"):
             return True
         catalog = self.read_catalog()  # this run may have created the template, and given it to a team
@@ -358,7 +369,8 @@ class Users:
     def _drop_absent(self, catalog: Catalog, needed: Collection[str]) -> set[str]:
         """Drop the absent SQL databases and users, and return the absent users that the server no longer has.
 
-        ``needed`` are the templates of entries that have failed, which are not dropped.
+        Absent means that the inventory has this state for them. ``needed`` are the templates of entries that have
+        failed, which are not dropped. What is refused or fails is added to ``failures``.
         """
         for name, entry in select(self.databases, ABSENT).items():
             if name not in catalog.databases:
@@ -473,7 +485,10 @@ class Users:
         return Catalog(**self._ask([roles.READ_CATALOG]))
 
     def _ask(self, statements: Sequence[str], database: str = "postgres") -> Any:
-        """Run statements in the primary, and return the value that they print in JSON."""
+        """Run statements as the superuser in the primary, and return their output, parsed as one JSON value.
+
+        ``database`` is the SQL database in which they run. They run in check mode too.
+        """
         client = self.roll.get_client(self._primary)
         namespace = self.roll.database.namespace
         return json.loads(run_sql(client, namespace, self._primary, statements, database))
@@ -518,7 +533,11 @@ class Users:
         return ""
 
     def _execute(self, statements: Sequence[str], database: str = "postgres") -> None:
-        """Run statements in the primary, in a session that may write, has time limits and logs no statement."""
+        """Run statements in the primary, in a session that may write, has time limits and logs no statement.
+
+        ``database`` is the SQL database in which they run. This neither takes the Lease nor heeds check mode. Raises
+        ApiError at the first statement that fails.
+        """
         client = self.roll.get_client(self._primary)
         namespace = self.roll.database.namespace
         run_sql(client, namespace, self._primary, [*_SESSION, *statements], database)

@@ -118,7 +118,8 @@ def _require_shared_history(roll: MemberRoll, pod: str) -> None:
 def _await_others(roll: MemberRoll, pod: str, find_other: Callable[[Members], str]) -> None:
     """Wait until the other members have all commits of the member ``pod``, or raise ModuleError.
 
-    ``find_other`` returns a further obstacle, or an empty string.
+    The members are read again and again for up to 30 seconds. ``find_other`` gets each reading, and returns a further
+    reason to wait, or an empty string.
     """
     earlier = roll.read().reports
     accepted = roll.module.spec.accept
@@ -162,8 +163,9 @@ class Growth:
 def plan_growth(clients: Mapping[str, Client], database: Database, members: Members, size: str) -> Growth:
     """Return the members whose volumes are smaller than ``size``, and which of those can grow in place.
 
-    A volume can grow if its StorageClass allows that, and its claim is bound and not being deleted. A member without a
-    claim is left out. Raises ApiError.
+    In the result, ``in_place`` has the names of those that can, and ``new`` has those that need new volumes. A volume
+    can grow if its StorageClass allows that, and its claim is bound and not being deleted. A member without a claim is
+    left out. Raises ApiError.
     """
     growth = Growth([], [])
     for pod, member in members.by_pod.items():
@@ -224,7 +226,8 @@ def check_claims(clients: Mapping[str, Client], database: Database, setup: Setup
 def require_claim(module: Module, client: Client, database: Database, setup: Setup) -> None:
     """Raise ModuleError unless a temporary Pod in this cluster gets a volume of the size in the setup.
 
-    The volume is given back at once, and this waits until a retained volume is free for other claims again.
+    This tests for room before a member gives up its old volume, and displays that. The volume is given back at once,
+    and this waits until a retained volume is free for other claims again.
     """
     volumes = {"volumes": [make_temporary_volume("tmp", setup)]}
     probe = ProbePod(database.namespace, setup.image, ["true"], {}, make_probe_settings(setup) | volumes)
@@ -275,9 +278,10 @@ class GrowthRoll(MemberRoll):
         return f"it gets {self.setup.storage}" if is_smaller(member.claim, self.setup.storage) else ""
 
     def replace(self, member: RollMember) -> None:
-        """Give a member a new, larger volume.
+        """Delete the volume and the Pod of a member once the others have all its commits, so that it gets a larger one.
 
-        From the second member on, this first checks again that its cluster can provide such a volume.
+        From the second member on, a temporary Pod first checks again that its cluster can provide such a volume. Raises
+        ApiError, and ModuleError if it cannot, or if the member may not lose its data.
         """
         if self.replaced:  # clusters may share their storage, or a quota
             require_claim(self.module, self.get_client(member.pod), self.database, self.setup)

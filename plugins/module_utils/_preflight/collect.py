@@ -63,7 +63,10 @@ class ContextQuestions:
 
 
 def query_context(config: ClientConfig, questions: ContextQuestions) -> ContextFacts:
-    """Read all facts of one context, from its kubeconfig and from its cluster.
+    """Read the ContextFacts of one context for preflight, from its kubeconfig and from its cluster.
+
+    They cover identity, version, missing permissions, expiry, clock, and the objects that ``questions`` asks for in a
+    control plane or a data plane. No object is changed.
 
     If the context is unusable or its first requests fail, the result has only ``error`` and ``replaced_entries``. A
     later failure raises ApiError, and an invalid record of contexts raises ModuleError.
@@ -152,11 +155,11 @@ def _query_operator_account(client: Client, scope: FactScope, account: str) -> d
 
 
 def find_crd_problems(source: str, facts: Mapping[str, ContextFacts]) -> list[dict[str, str]]:
-    """Return a list with one problem for ``check_tools`` if the CRDs cannot be read, and otherwise an empty list.
+    """Try to read the CRDs of KubeBlocks from ``source``, and return a list with one problem if that fails.
 
-    ``source`` is a file, a directory or a URL. The CRDs are only parsed or downloaded if ``source`` is not empty, and
-    if the control plane has responded and does not have this version of them yet. A problem has ``kind``, ``what`` and
-    ``message``.
+    ``source`` is a file, a directory or a URL. The problem has ``kind`` (``crds``), ``what`` (the source) and
+    ``message``. Nothing is parsed or downloaded if ``source`` is empty, or if the ``facts`` of the hosts show that the
+    control plane has not responded or already has this version of the CRDs.
     """
     applied = [context_facts["crd_version"] for context_facts in facts.values() if "crd_version" in context_facts]
     try:
@@ -204,11 +207,11 @@ def query_all_contexts(spec: PreflightSpec, rendered: Mapping[str, RenderedChart
 
 
 def skip_marked(contexts: Sequence[ContextSpec], facts_by_name: Mapping[str, ContextFacts]) -> dict[str, ContextFacts]:
-    """Return the facts of all contexts, with a note ``skipped`` in place of those of each marked data plane.
+    """Return the facts by the name of the host, with those of each marked data plane replaced by a note ``skipped``.
 
-    A context that may be the control plane's own cluster is not skipped, because it must not be marked. Neither is a
-    new cluster in place of one that is gone for good, if it responds, because it has to be prepared before the mark can
-    be removed.
+    The marks come from the facts of the control plane. Two kinds of marked data plane keep their facts: one that may be
+    the control plane's own cluster, which must not be marked, and a responding new cluster in place of one that is gone
+    for good, which has to be prepared before the mark can be removed.
     """
     control = next((facts for facts in facts_by_name.values() if "marked" in facts), ContextFacts())
     marked = control.get("marked", [])
@@ -230,7 +233,11 @@ def skip_marked(contexts: Sequence[ContextSpec], facts_by_name: Mapping[str, Con
 def _make_questions(
     context: ContextSpec, spec: PreflightSpec, rendered: Mapping[str, RenderedCharts]
 ) -> ContextQuestions:
-    """Decide from the options of preflight which facts to read and which permissions to check in one context."""
+    """Decide from the options of preflight which facts to read and which permissions to check in one context.
+
+    ``rendered`` has the rendered charts under ``control`` and ``data``. The result has a function that lists the needed
+    permissions, including those to install these charts. No request is sent.
+    """
     namespace = spec.operator_namespace
     manages_access = spec.manage_access
     databases = [database.namespace for database in spec.databases]
@@ -273,7 +280,11 @@ def _make_questions(
 
 
 def _make_scope(context: ContextSpec, spec: PreflightSpec, charts: RenderedCharts) -> FactScope:
-    """Decide from the options of preflight which facts to read in one context."""
+    """Decide from the options of preflight which facts to read in one context.
+
+    The result names the operator's objects, the databases, the pull Secrets and the settings of Pods, and says whether
+    to look at load balancers and at the content of CRDs. ``charts`` are those of the control plane.
+    """
     of_operator = get_pull_secrets(spec.operator_values) if context.plane == "control" else []
     has_cilium = bool(make_mesh_config(context).id) and is_managed(context)
     installed = {

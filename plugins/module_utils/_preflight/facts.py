@@ -193,8 +193,9 @@ def _read_namespaces(client: Client, scope: FactScope) -> dict[str, Any]:
 def _read_releases(client: Client, namespace: str) -> list[dict[str, Any]]:
     """List the Helm releases of a namespace, each with whether a run of this collection has left or is changing it.
 
-    ``interrupted`` says that a killed run has left the release. ``in_progress`` is None, or has the ``run`` that holds
-    the Lease and the Lease's ``minutes``.
+    Each entry has ``name``, ``namespace``, ``status``, ``revision`` and ``secret``, and two keys from the Lease.
+    ``interrupted`` says that a killed run has left the release. ``in_progress`` is None, or has the ``run`` that is
+    changing the release and the ``minutes`` of its Lease.
     """
     now = datetime.datetime.now(datetime.UTC)
     lease = read_lease(client, namespace)
@@ -215,8 +216,8 @@ def _read_releases(client: Client, namespace: str) -> list[dict[str, Any]]:
 def _read_operator(client: Client, scope: FactScope) -> dict[str, Any]:
     """Read the marks, the settings of the operator's Pods, and whether the control plane accepts such Pods.
 
-    The result has the keys of ``read_mark_state``, ``operator_pod`` with the settings, and ``pods``, a list with the
-    one result of ``read_operator_pods``.
+    The result has ``marks`` and ``marked``, the ``operator_contexts`` and ``disabled_contexts`` of the operator's
+    Deployments, ``operator_pod`` with the settings, and ``pods``, a list with the one result of a dry run of its Pod.
     """
     deployments = list_operator_deployments(client, scope.namespace, scope.release)
     return {
@@ -291,7 +292,10 @@ def _list_labelled_objects(client: Client, database: PlannedDatabase) -> list[st
 
 
 def _read_crds(client: Client, scope: FactScope) -> dict[str, str]:
-    """Map the name of each CRD of KubeBlocks to the SHA-256 of its versions, or to "" if content is not compared."""
+    """Read the CRDs ``*.kubeblocks.io`` of a cluster, and map the name of each to the SHA-256 of its versions.
+
+    Without ``scope.crd_content``, only the names are read, and each value is "".
+    """
     path = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions"
     crds = client.list(path, metadata_only=not scope.crd_content)
     kubeblocks_crds = sorted((crd for crd in crds if crd["metadata"]["name"].endswith(".kubeblocks.io")), key=_get_name)
@@ -299,7 +303,7 @@ def _read_crds(client: Client, scope: FactScope) -> dict[str, str]:
 
 
 def _read_foreign_crds(client: Client, scope: FactScope) -> dict[str, Any]:
-    """Read KubeBlocks' CRDs in a data plane, and return the result of ``_read_crds`` under the key ``crds``.
+    """Read KubeBlocks' CRDs in a data plane, and return under ``crds`` a map from their names to a digest or "".
 
     If the only one is our own CRD for stubs, ``crds`` is empty, and the result also has the name of the release series
     as ``line``, because only the CRD for stubs shows the release series of a data plane.
@@ -343,10 +347,10 @@ def _read_storage(client: Client) -> dict[str, Any]:
 
 
 def get_storage_backend(storage_class: Mapping[str, Any]) -> str:
-    """Return a text that identifies the storage system behind a StorageClass, or "" if nothing identifies it.
+    """Return a text that identifies the storage system behind a StorageClass, or "" if no parameter identifies it.
 
-    The text consists of the provisioner and of parameters such as the server, so it is equal in clusters that share the
-    system.
+    The text is the provisioner and those parameters, such as ``nfs.csi.k8s.io server=10.0.0.9``, so it is equal in
+    clusters that share the system. A value that only has a meaning within one cluster does not count.
     """
     parameters = {key.lower(): value for key, value in (storage_class.get("parameters") or {}).items()}
     named = [
@@ -360,7 +364,8 @@ def get_storage_backend(storage_class: Mapping[str, Any]) -> str:
 def _is_cluster_independent(key: str, value: str) -> bool:
     """Return whether a parameter of a StorageClass would mean the same storage in every cluster.
 
-    The name of a Service does not. Neither does Rook's clusterID, which is a namespace instead of a UUID.
+    The result is only False if ``value`` contains ``.svc``, as the name of a Service does, or if ``key`` is
+    ``clusterid`` and ``value`` is no UUID, because Rook puts a namespace there.
     """
     cluster_local = ".svc" in value
     return not cluster_local and (key != "clusterid" or bool(re.fullmatch(r"[0-9a-f-]{32,36}", value.lower())))
@@ -398,7 +403,8 @@ def _read_nodes(client: Client) -> dict[str, Any]:
 def get_zone(node: Mapping[str, Any]) -> str:
     """Return the zone of a Node from its labels, or "" if the zone is unknown.
 
-    The form is ``region/zone`` if the zone alone could be anywhere, such as the zones ``0`` and ``1`` in Azure.
+    The form is ``region/zone`` if the Node has a region with which the zone does not begin. So Azure's zone ``1`` gives
+    ``westeurope/1``, and ``eu-west-1a`` stays as it is.
     """
     labels = node["metadata"].get("labels")
     zone = _get_first(labels, _ZONE)
@@ -407,7 +413,7 @@ def get_zone(node: Mapping[str, Any]) -> str:
 
 
 def _get_first(values: Mapping[str, str] | None, names: Sequence[str]) -> str:
-    """Return the value of the first of these labels or annotations that is set, or "" if none is."""
+    """Return the first value that is not empty under the keys ``names`` in these labels or annotations, or else ""."""
     return next((value for name in names if (value := (values or {}).get(name))), "")
 
 
@@ -455,7 +461,10 @@ def _serves_load_balancers(client: Client, pod: Mapping[str, Any]) -> bool:
 
 
 def _is_in_use(client: Client, namespace: str) -> bool:
-    """Return whether a namespace has the label that shows that this collection installs MetalLB in it."""
+    """Read a namespace, and return whether it has the label ``kubeblocks.multicluster/in-use``.
+
+    The label shows that this collection installs MetalLB there. The result is False if the namespace does not exist.
+    """
     labels = (client.get(f"/api/v1/namespaces/{namespace}") or {}).get("metadata", {}).get("labels") or {}
     return "kubeblocks.multicluster/in-use" in labels
 

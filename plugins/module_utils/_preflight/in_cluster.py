@@ -64,14 +64,15 @@ def query_from_inside(
     *,
     may_make_pods: bool,
 ) -> dict[str, dict[str, Any]]:
-    """Test the network from a Pod in every context that has responded, all at once, and return the results.
+    """Test the network from a Pod in every context that has responded, and return the results by host.
 
-    The result is empty if the option ``in_cluster`` does not ask for the test. Otherwise it maps the name of each host
-    to a ``method``: ``probe`` or ``member`` with ``reached`` (control plane) or ``round_trips`` (data plane),
-    ``no_answer`` with ``reason`` and ``problem``, or ``not_checked`` with ``reason`` and perhaps ``denied``.
+    The control plane tries to reach the API servers of the data planes, and each data plane times connections to those
+    of the others. Temporary Jobs are created for that if ``may_make_pods`` is true. The result is empty if the option
+    ``in_cluster`` does not ask for the test.
 
-    Temporary Jobs are created if ``may_make_pods`` is true. Nothing is tested if the record of contexts could not be
-    read, or if the ``findings`` so far doubt the identity of a cluster.
+    Each result has a ``method``. ``probe`` and ``member`` come with ``reached`` or ``round_trips``, ``no_answer`` with
+    ``reason`` and ``problem``, and ``not_checked`` with ``reason`` and perhaps ``denied``. All are ``not_checked`` if
+    the record of contexts could not be read, or if the ``findings`` so far doubt the identity of a cluster.
     """
     contexts = Contexts(spec, by="name")
     available = {name: entry for name, entry in contexts.items() if facts[name].get("api_endpoint")}
@@ -127,7 +128,10 @@ def _find_obstacle(facts: ContextFacts) -> str:
 def _make_settings(
     spec: PreflightSpec, facts: ContextFacts, pod_settings: PodSettings, *, may_make_pods: bool
 ) -> ProbeSettings:
-    """Return the settings of the probes in one context, in the operator's namespace or else in ``default``."""
+    """Return the namespace, the images and the other settings for the probes in one context.
+
+    The namespace is the operator's if ``facts`` shows it as ``Active``, and otherwise ``default``.
+    """
     operator_namespace = spec.operator_namespace
     exists = facts.get("namespaces", {}).get(operator_namespace) == "Active"  # it is missing before the first run
     return ProbeSettings(

@@ -55,7 +55,10 @@ class Option:
 
     @property
     def entry_key(self) -> str:
-        """Return the key with which the entry of a database overrides the variable, such as ``storage``."""
+        """Return the variable's name without its first word, such as ``storage`` for ``etcd_storage``.
+
+        With this key, the entry of a database overrides the variable.
+        """
         return self.variable.partition("_")[2]
 
 
@@ -63,17 +66,24 @@ _OPTIONS: dict[type[Spec], dict[str, Option]] = {}
 
 
 def option(description: str, **details: Any) -> Any:
-    """Return the dataclass field for an option. ``details`` are the further fields of ``Option``."""
+    """Return a dataclass field that declares one option of a module, for use in the body of a spec class.
+
+    ``description`` is its text in the documentation. ``details`` are further fields of ``Option``, such as ``default``,
+    ``choices`` or ``variable``. Without a ``default``, the option is required.
+    """
     return _make_field(Option(description, **details))
 
 
 def with_default(spec: type[Spec], name: str, default: Any) -> Any:
-    """Return the field for the option ``name`` of a base class, with another default."""
+    """Return a dataclass field with which a subclass declares the option ``name`` of ``spec`` with another default."""
     return _make_field(replace(list_options(spec)[name], default=default))
 
 
 def _make_field(declared: Option) -> Any:
-    """Return a dataclass field that carries a declaration. Each instance gets its own copy of the default."""
+    """Return a dataclass field with the default of ``declared``, and with ``declared`` as ``option`` in its metadata.
+
+    Each instance gets its own copy of the default. An option that is secret or has ``entries`` is left out of ``repr``.
+    """
     details: dict[str, Any] = {
         "metadata": {"option": declared},
         "repr": not declared.is_secret and not declared.entries,
@@ -91,7 +101,10 @@ def list_options(spec: type[Spec]) -> dict[str, Option]:
 
 
 def _read_options(spec: type[Spec]) -> dict[str, Option]:
-    """Return the declaration of each option of a spec class by name, with the annotation of its field."""
+    """Return the declaration of each option of a spec class by name, with the type of its field as ``annotation``.
+
+    ``X | None`` is reduced to ``X``. Fields that are no options are left out. The result is not cached.
+    """
     annotations = get_type_hints(spec)
     options = {}
     for each in fields(spec):
@@ -163,9 +176,10 @@ def make_spec(spec: type[SpecT], params: Mapping[str, Any]) -> SpecT:
 
 
 def derive(spec: type[SpecT], source: Spec, **changes: Any) -> SpecT:
-    """Return a record of the class ``spec`` with these changes, and with all other fields that ``source`` has too.
+    """Return a new instance of the class ``spec``, with the values of ``source`` in the fields that both have.
 
-    This lets one module do a step of another module.
+    ``changes`` set fields by name, and win over ``source``. All other fields get their defaults. This lets one module
+    do a step of another module.
     """
     shared = {each.name for each in fields(spec)} & {each.name for each in fields(source)}
     return spec(**{name: getattr(source, name) for name in shared} | changes)

@@ -77,15 +77,14 @@ class Connections(Contexts):
 
 
 def observe(contexts: Connections, spec: StatusSpec) -> StatusObservation:
-    """Query all clusters in parallel for the databases that the options name, and for those that belong to them.
+    """Read from all clusters in parallel what ``status`` shows: the state of each context and of each database.
 
-    The result has the state of each context, and the status of each database with the findings about its links, its
-    keepers and all that its engine checks. With the option ``everything``, the other databases of the control plane are
-    included.
+    The databases are those that the options name, their coordinators, and with the option ``everything`` all others of
+    the control plane. Each status has the findings about its links, its keepers and all that its engine checks. A
+    cluster that does not respond raises no error, and has an ``error`` in its state.
 
-    Everything is read a second time if further databases turn up, such as the coordinator of a PostgreSQL, or else
-    after 3 seconds if a database cannot write. A cluster that does not respond raises no error, and has an ``error`` in
-    its state.
+    Everything is read a second time if further databases turn up, or else after 3 seconds if a database cannot write,
+    because it may only be electing a leader.
     """
     keys = list(dict.fromkeys([spec.key, *spec.others]))
     found = _observe_once(contexts, spec, keys, _EXEC_SECONDS)
@@ -156,7 +155,10 @@ def _observe_once(contexts: Contexts, spec: StatusSpec, keys: Sequence[str], sec
 
 
 def _select(spec: DatabaseSpec, key: str) -> DatabaseName:
-    """Return the name of the database ``key``. The task's ``component`` only applies to the database that it names."""
+    """Return ``spec`` itself if ``key`` is the task's own database, or else the DatabaseName parsed from ``key``.
+
+    So the task's ``component`` only applies to the database that it names.
+    """
     return spec if key == spec.key else DatabaseName.parse(key)
 
 
@@ -233,8 +235,10 @@ def _inspect(
 def _read_operator(client: Client, spec: StatusSpec) -> ContextState:
     """Return what the control plane knows about the operator, the marks, the tokens, backups and restores.
 
-    The result has the keys of ContextState that only a control plane has. ``databases`` is empty without the option
-    ``everything``. Raises ApiError, and ModuleError if the record of marks is invalid.
+    The keys are ``operator_ready``, ``operator_contexts``, ``disabled_contexts``, ``marked_contexts``, ``marks``,
+    ``backups``, ``unfinished_restores``, ``databases`` (empty without the option ``everything``), and ``tokens`` and
+    ``seconds_since_renewal`` if the credential may read them. Raises ApiError, and ModuleError if the record of marks
+    is invalid.
     """
     namespace = spec.operator_namespace
     deployments = list_operator_deployments(client, namespace, spec.operator_release)

@@ -127,7 +127,8 @@ def _list_problems(observation: StatusObservation, replicas: int, others: Sequen
 def _check_operator(contexts: Contexts, control: ContextState) -> list[Finding]:
     """Return the findings about the marks, the former members in marked contexts, and the operator's tokens.
 
-    The list is empty if the control plane has not responded. What the credential may not read is skipped.
+    ``control`` is the state of the control plane. If there are marks, this queries the clusters for former members. The
+    list is empty if the control plane has not responded. What the credential may not read is skipped.
     """
     if not control:
         return []

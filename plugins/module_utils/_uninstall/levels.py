@@ -167,7 +167,10 @@ def _remove_crds(remover: Remover, releases: Collection[str]) -> None:
 
 
 def _list_instances(remover: Remover, crd: Body) -> list[Body]:
-    """Return the metadata of all objects of a CRD in all namespaces, or nothing if the CRD is gone."""
+    """Return the ``metadata``, ``kind`` and ``path`` of all objects of a CRD, in all namespaces.
+
+    ``crd`` only needs its API ``path``, at which it is read again. The list is empty if the CRD is gone.
+    """
     spec = (remover.client.get(crd["path"]) or {}).get("spec")
     if spec is None:
         return []
@@ -292,9 +295,9 @@ def _is_unneeded(remover: Remover, namespace: Body) -> bool:
     content: list[Body] = []
 
     def find_ending() -> list[str]:
-        """Read the content of the namespace, and return the objects that are about to disappear.
+        """Read the namespace into ``content``, and return ``Kind namespace/name`` of what is about to disappear.
 
-        Kubernetes deletes what belonged to a deleted object a little later.
+        That is what is being deleted, Endpoints, and what has lost an owner, which Kubernetes deletes a little later.
         """
         content[:] = select_content(remover.list_namespace(namespace["metadata"]["name"]))
         uids = {body["metadata"]["uid"] for body in content}

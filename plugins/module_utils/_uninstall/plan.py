@@ -62,12 +62,12 @@ class Plan:
 
 
 def find_clusters(module: Module[UninstallSpec], journal: Journal) -> tuple[Plan, Journal]:
-    """Verify which clusters of the inventory belong to this control plane, and return a plan with only those.
+    """Verify which clusters of the inventory belong to this control plane, and return their plan and the journal.
 
-    Returns the plan, which has no databases yet, and the journal, or an empty journal if the given one belongs to
-    another control plane. Clusters that do not respond are listed in the plan's ``unreachable``. A data plane of which
-    nothing shows that it belongs to this control plane is left out with a warning. The module's option ``contexts`` is
-    replaced, so that each client afterwards only writes to the cluster that was verified.
+    The plan has no databases yet, and lists the clusters that do not respond in ``unreachable``. A data plane of which
+    nothing shows that it belongs here is left out with a warning. The journal is the given one, or an empty one if that
+    belongs to another control plane. The module's option ``contexts`` is replaced, so that each client afterwards only
+    writes to the cluster that was verified.
 
     Raises ModuleError if a context leads to a wrong cluster, if access is denied, or if too few clusters confirm the
     control plane.
@@ -181,11 +181,10 @@ def _is_of_site(cluster: Mapping[str, Any]) -> bool:
 
 
 def _read_copies(plan: Plan, known: Collection[str]) -> dict[str, list[dict[str, Any]]]:
-    """Return the credible copies of each Cluster that is not in ``known``, by ``namespace/name``.
+    """Return the credible copies that the plan's data planes have of each Cluster that is not in ``known``.
 
-    What one data plane alone says can only prevent a deletion. If the control plane responds, the copies of databases
-    without members are ignored. Each value is a list of manifests: see ``select_credible``. Only the data planes of the
-    plan are read, and those that did not respond are not among them.
+    The result maps ``namespace/name`` to a list of manifests: the one that most data planes have, or else all versions.
+    If the control plane responds, the copies of databases without members are ignored.
     """
     clients = {name: remover.client for name, remover in plan.data.items()}
     found = {name: list_copies(client) for name, client in clients.items()}
@@ -203,7 +202,8 @@ def _select_own_copies(
 ) -> dict[str, dict[str, Any]]:
     """Return the copies of Clusters that the user has named, or that are in a namespace for databases.
 
-    The others only cause a warning, because nobody is asked to delete what may belong to another team.
+    ``copies`` and the result map ``namespace/name`` to a manifest. Each of the others only causes a warning, because
+    nobody is asked to delete what may belong to another team.
     """
     own = {}
     for key, copy in copies.items():
@@ -215,10 +215,7 @@ def _select_own_copies(
 
 
 def _find_coordinators(clusters: Mapping[str, Mapping[str, Any]]) -> dict[str, str]:
-    """Return the coordinator of each of these Clusters that has one, both as ``namespace/name``.
-
-    The result maps each PostgreSQL to its etcd.
-    """
+    """Map each PostgreSQL among these Clusters to the etcd that is its coordinator, both as ``namespace/name``."""
     return {
         "{namespace}/{name}".format(**body["metadata"]): get_setup(body).etcd for body in select_dependents(clusters)
     }

@@ -44,7 +44,9 @@ class Remover:
     def list_objects(self, kind: str, path: str, name: str = "") -> list[Body]:
         """Return the objects under an API path, each with only its ``metadata``, its ``kind`` and its own ``path``.
 
-        With ``name``, only the object of that name is listed. The list is empty if the path does not exist.
+        ``path`` is that of a collection, such as ``/api/v1/namespaces``. ``kind`` selects nothing, and is only copied
+        into each object. With ``name``, only the object of that name is listed. The list is empty if the path does not
+        exist.
         """
         bodies = self.client.list(path, metadata_only=True, fields=f"metadata.name={name}" if name else "")
         return [{**body, "kind": kind, "path": f"{path}/{body['metadata']['name']}"} for body in bodies]
@@ -73,7 +75,8 @@ class Remover:
     def _kinds(self) -> list[tuple[str, Mapping[str, Any]]]:
         """Return the API path and the description of each namespaced kind that can be listed and deleted.
 
-        Events and metrics are left out.
+        The path is that of the API version, such as ``/apis/apps/v1``. The description is the API's entry for the
+        resource, with its ``kind`` and its plural ``name``. Events and metrics are left out.
         """
         groups = [group for group in self.client.get("/apis")["groups"] if not group["name"].endswith("metrics.k8s.io")]
         roots = [
@@ -91,7 +94,8 @@ class Remover:
     def _list_resources(self, root: str) -> list[Mapping[str, Any]]:
         """Return the resources of one API version, or note it in ``unavailable`` if it answers with HTTP 503.
 
-        The list is empty in that case, and also if the API version does not exist.
+        ``root`` is its path, such as ``/apis/apps/v1``. Each entry describes one kind, with ``name``, ``kind``,
+        ``namespaced`` and ``verbs``. The list is empty after HTTP 503, and if the API version does not exist.
         """
         try:
             return list((self.client.get(root) or {}).get("resources", []))
@@ -104,6 +108,7 @@ class Remover:
     def delete_all(self, list_objects: Lister) -> None:
         """Delete the objects that ``list_objects`` returns, again and again until it returns none.
 
+        ``list_objects`` takes no arguments, and each of its objects needs ``metadata``, ``kind`` and its API ``path``.
         The repetition is needed because an operator may create objects again, and Pods take a while to end. The
         finalizers of KubeBlocks are removed, and a Pod that has not ended after 90 seconds is deleted by force. Raises
         ModuleError if objects are left after ``wait_timeout`` seconds.
@@ -193,12 +198,15 @@ class Remover:
             )
 
     def keep(self, what: str, reason: str) -> None:
-        """Remember that something is not deleted, and display the reason."""
+        """Add the description ``what``, such as ``MetalLB``, to ``kept``, and display that it stays for this reason."""
         self.kept.append(what)
         self.module.display(f"{self.client.context}: {what} stays: {reason}")
 
     def note(self, names: Sequence[str]) -> None:
-        """Add descriptions of objects to ``deleted``, and display those that were not in that list yet."""
+        """Add those of these descriptions to ``deleted`` that it lacks, and display them as being deleted.
+
+        A description is a text such as ``Pod etcd/one-etcd-0``. Nothing is deleted here.
+        """
         if new := [name for name in names if name not in self.deleted]:
             self.deleted += new
             self.module.display(

@@ -76,7 +76,8 @@ def make_database_key(namespace: str, name: str, component: str) -> str:
 def make_backup_name(database: str, time: str, random: str) -> str:
     """Return the name of a backup, as ``database_time_random``.
 
-    ``random`` is 8 hexadecimal digits, because two runs may begin in the same second.
+    ``database`` is ``namespace_name_component``, and ``time`` has the form ``20250131T120000Z``. ``random`` is 8
+    hexadecimal digits, because two runs may begin in the same second.
     """
     return f"{database}_{time}_{random}"
 
@@ -99,7 +100,10 @@ def parse_manifest(file: str, text: str | bytes) -> Backup | None:
 
 
 def select_manifests(files: Iterable[str], database: str) -> list[str]:
-    """Return the file names that have the form of a manifest of this database's backups, the oldest first."""
+    """Return the file names that have the form of a manifest of this database's backups, the oldest first.
+
+    That form is ``DATABASE_TIME_RANDOM.json``, where ``database`` is ``namespace_name_component``. No file is read.
+    """
     pattern = re.compile(rf"{re.escape(database)}_[0-9TZ]+_[0-9a-f]+{re.escape(MANIFEST)}")
     return sorted(file for file in files if pattern.fullmatch(file))
 

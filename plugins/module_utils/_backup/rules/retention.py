@@ -22,9 +22,12 @@ def select_expired(
 ) -> list[Backup]:
     """Return the backups to delete because they are too many, too old or interrupted, the oldest first.
 
-    ``keep`` is how many backups of each etcd are kept, or 0 for all. ``keep_days`` is for how long, or 0 for ever. The
-    backups of ``select_protected`` always stay. ``sizes`` has the size of each file by its name. Damaged backups are
-    neither counted nor deleted, because something may still be read from them.
+    A backup expires if it has ``keep`` newer ones, or is older than ``keep_days``. 0 turns a limit off. Of each etcd,
+    the newest backup and the one with the highest revision always stay. A backup is interrupted if it is half deleted,
+    or not complete after a day.
+
+    ``sizes`` has the bytes of each file by its name. A complete backup whose snapshot is missing or has the wrong size
+    is neither counted nor deleted, because something may still be read from it.
     """
     ordered = sorted(backups, key=lambda backup: (backup.time, backup.name))
     usable = [backup for backup in ordered if is_usable(backup, sizes)]
@@ -38,10 +41,11 @@ def select_expired(
 
 
 def _select_surplus(usable: Sequence[Backup], keep: int) -> list[Backup]:
-    """Return the backups for which at least ``keep`` newer backups exist.
+    """Return the backups for which at least ``keep`` newer backups exist, the newest first.
 
-    For an etcd that has existed at the same time as the latest one, only its own backups count. Otherwise another
-    database with the same name would displace them. For an earlier etcd, all newer backups count.
+    ``usable`` has the oldest first. Only newer backups with the same cluster ID count, so that another database with
+    the same name displaces none. The exception is an etcd whose last backup precedes the first one of the latest etcd:
+    for it, all newer backups count.
     """
     present = _select_since_creation(usable)
     newer: Counter[str] = Counter()

@@ -90,12 +90,15 @@ _REPAIR_CA = "Restore it from a backup, or delete it if no cluster uses it yet"
 
 
 def _get_minors(configs: Iterable[MeshConfig]) -> set[tuple[int, int]]:
-    """Return the supported minor versions of Cilium that are configured for the clusters of the mesh."""
+    """Return ``(major, minor)`` of each supported version of Cilium that is configured for a cluster of the mesh."""
     return {parse_release_minor(config.version) for config in select_members(configs)} & set(MINORS)
 
 
 def _check_other_networks(config: MeshConfig, cluster: Mapping[str, Any]) -> list[Finding]:
-    """Return findings if a cluster has another network plugin, or another Service has the NodePort of the mesh API."""
+    """Return findings if a cluster has another network plugin, or another Service has the NodePort of the mesh API.
+
+    ``cluster`` has the other plugins as ``cni``, and maps each port to its Service in ``node_ports``.
+    """
     findings = []
     if cluster.get("cni"):
         message = f"another network plugin is installed ({shorten_list(cluster['cni'])})"
@@ -146,7 +149,8 @@ def _check_cilium(config: MeshConfig, cilium: Mapping[str, Any] | None) -> list[
 def _check_other_values(config: MeshConfig, values: Mapping[str, Any]) -> list[Finding]:
     """Return a finding if the Helm values of a Cilium show that somebody else has installed it.
 
-    This collection always sets ``certgen.generateCA``, and so recognizes its own values.
+    This collection always sets ``certgen.generateCA``, so values without that key are somebody else's. Empty values
+    give no finding.
     """
     if not values or "generateCA" in (values.get("certgen") or {}):
         return []
@@ -163,7 +167,8 @@ def find_fixed_differences(config: MeshConfig, cilium_config: Mapping[str, str])
     """Return the settings of an installed Cilium that differ from the inventory, but must not change under Pods.
 
     ``cilium_config`` is the data of Cilium's ConfigMap. Each entry of the result has the key, the current value and the
-    desired value. Appending Pod networks is not a difference.
+    desired value. Appending Pod networks is not a difference. The settings are the cluster's name and ID, the maximum
+    of clusters, the IPAM mode, the Pod networks with their mask size, and the routing.
     """
     desired = {
         "cluster-name": config.cluster,
@@ -201,7 +206,11 @@ def _check_version_step(config: MeshConfig, installed: str) -> list[Finding]:
 
 
 def _check_nodes(config: MeshConfig, cluster: Mapping[str, Any]) -> list[Finding]:
-    """Return a finding for each kernel and each architecture of the nodes on which Cilium does not run."""
+    """Return a finding for each kernel and each architecture of the nodes on which Cilium does not run.
+
+    Cilium needs amd64 or arm64, and Linux 5.10 or later or an ``.el8`` kernel. ``cluster`` has the lists ``kernels``
+    and ``architectures``.
+    """
     findings = []
     impact = "Cilium does not run there"
     for kernel in sorted(set(cluster.get("kernels") or ())):

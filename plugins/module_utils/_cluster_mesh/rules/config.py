@@ -56,7 +56,10 @@ class MeshConfig:
 
     @property
     def datapath(self) -> tuple[str, ...]:
-        """Return the settings for routing and tunnels that must be the same in every cluster, as words."""
+        """Return the settings for routing and tunnels that must be the same in every cluster, as words.
+
+        Examples are ``("native", "10.0.0.0/8")``, ``("tunnel", "vxlan")`` and ``("tunnel", "vxlan", "port 8473")``.
+        """
         if self.routing_mode == NATIVE:
             return (NATIVE, self.native_cidr)
         port = (f"port {self.tunnel_port}",) if self.tunnel_port else ()
@@ -84,7 +87,10 @@ def check_configs(configs: Iterable[MeshConfig]) -> list[Finding]:
 
 
 def _check_name(config: MeshConfig) -> list[Finding]:
-    """Return a finding if Cilium would not accept the name that a cluster has in the mesh."""
+    """Return a finding if Cilium would not accept the name that a cluster has in the mesh.
+
+    It accepts 1 to 32 lower-case letters, digits and inner hyphens, but not ``default``.
+    """
     name = config.cluster
     if _NAME_PATTERN.fullmatch(name) and len(name) <= 32 and name != "default":
         return []
@@ -105,7 +111,7 @@ def _check_name(config: MeshConfig) -> list[Finding]:
 
 
 def _suggest_option(option: str, value: str) -> str:
-    """Return the advice to set the host variable ``cluster_mesh_<option>`` to a value."""
+    """Return the advice ``Set cluster_mesh_<option> of this host to <value>``."""
     return f"Set cluster_mesh_{option} of this host to {value}"
 
 
@@ -138,7 +144,7 @@ def _check_max_clusters(config: MeshConfig) -> list[Finding]:
 
 
 def _check_version(config: MeshConfig) -> list[Finding]:
-    """Return a finding if the version of Cilium is incomplete, or is not of a supported minor version."""
+    """Return a finding unless the version of Cilium has the form ``1.20.5``, and its minor version is supported."""
     if parse_release_minor(config.version) in MINORS and re.fullmatch(r"\d+\.\d+\.\d+", config.version):
         return []
     known = ", ".join(f"{major}.{minor}" for major, minor in MINORS)
@@ -176,7 +182,7 @@ def _check_pod_cidrs(config: MeshConfig) -> list[Finding]:
 
 
 def _check_mask_size(config: MeshConfig) -> list[Finding]:
-    """Return a finding if the subnet of a single node would use up a whole Pod network."""
+    """Return a finding unless ``mask_size``, the prefix of a node's subnet, is longer than that of each Pod network."""
     prefixes = [network.prefixlen for network in parse_cidrs(config.pod_cidrs)]
     if all(prefix < config.mask_size for prefix in prefixes):
         return []
@@ -215,7 +221,7 @@ def _check_native_cidr(config: MeshConfig) -> list[Finding]:
 
 
 def _check_node_port(config: MeshConfig) -> list[Finding]:
-    """Return a finding if the NodePort of the mesh API is outside the default range of Kubernetes."""
+    """Return a finding if the mesh API is of type NodePort, and its port is not from 30000 to 32767."""
     if config.service_type != NODE_PORT or config.node_port in _NODE_PORTS:
         return []
     message = f"its mesh API would be at NodePort {config.node_port}"
@@ -235,7 +241,7 @@ def _check_endpoints(config: MeshConfig) -> list[Finding]:
 
 
 def _check_api_server(config: MeshConfig) -> list[Finding]:
-    """Return a finding if Cilium replaces kube-proxy, but has no usable address of the Kubernetes API server."""
+    """Return a finding if Cilium replaces kube-proxy, and ``api_server`` is not a ``host:port``, or is on loopback."""
     if not config.kube_proxy_replacement or not _is_loopback(config.api_server):
         return []
     message = f"Cilium replaces kube-proxy, and cluster_mesh_api_server is {config.api_server or 'not set'}"

@@ -74,8 +74,8 @@ def format_results(results: Sequence[Result]) -> list[str]:
 def list_failures(results: Sequence[Result]) -> list[str]:
     """Return a line of text for each failed check, except for those that were skipped.
 
-    If all checks of a source have failed for the same reason, as when it could not be queried, the source gets only one
-    line.
+    A line is ``source -> target: check: reason``. If all checks of a source have failed for the same reason, as when it
+    could not be queried, the source gets only the line ``source: reason``.
     """
     lines = list[str]()
     for source in sorted({result.source for result in results}):
@@ -88,7 +88,10 @@ def list_failures(results: Sequence[Result]) -> list[str]:
 
 
 def _format_cell(results: Sequence[Result]) -> str:
-    """Return the table cell for one source and target: the measured values, ``FAILED``, or ``-`` without checks."""
+    """Return the table cell for one source and target: the measured values, ``FAILED``, or ``-`` without checks.
+
+    One failed check makes it ``FAILED``. The values have their units, as in ``1500 bytes, 0.4 ms``.
+    """
     if not results:
         return "-"
     if not all(result.ok for result in results):

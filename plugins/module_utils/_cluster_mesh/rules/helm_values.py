@@ -120,7 +120,7 @@ def _make_datapath(config: MeshConfig) -> dict[str, Any]:
 
 
 def _make_api_server(server: str) -> dict[str, Any]:
-    """Return the Helm values that give Cilium the ``host:port`` of the Kubernetes API server.
+    """Turn the API server's ``host:port`` into the Helm values ``k8sServiceHost`` and ``k8sServicePort``.
 
     The result is empty if ``server`` is "" or has no colon. Raises ValueError if the port is not a number.
     """
@@ -141,7 +141,11 @@ def _make_hubble(settings: Settings) -> dict[str, Any]:
 def _make_clustermesh(
     config: MeshConfig, peers: Sequence[Mapping[str, Any]], settings: Settings, minor: Minor
 ) -> dict[str, Any]:
-    """Return the Helm values under ``clustermesh``: the Service and certificates of the mesh API, and the peers."""
+    """Return the Helm values under ``clustermesh``: the Service and certificates of the mesh API, and the peers.
+
+    ``peers`` has an entry from ``make_peer`` for each other cluster. ``minor`` describes the version of Cilium, and
+    ``cacheTTL`` is only set if that supports it.
+    """
     service: dict[str, Any] = {"type": config.service_type}
     if config.service_type == NODE_PORT:
         service["nodePort"] = config.node_port
@@ -157,7 +161,11 @@ def _make_clustermesh(
 
 
 def _make_certificates(config: MeshConfig, settings: Settings, minor: Minor) -> dict[str, Any]:
-    """Return the Helm values that let certgen sign the certificates of the mesh API, or leave that to us."""
+    """Return the Helm values under ``clustermesh.apiserver.tls``, which say who signs the mesh API's certificates.
+
+    If ``settings.certificates`` is ``managed``, this collection does, and the chart's signing is turned off. Otherwise
+    a CronJob of certgen does, with the lifetime in ``minor`` and the DNS names among the cluster's endpoints.
+    """
     if settings.certificates == MANAGED:
         return {"auto": {"enabled": False}} | ({"enableSecrets": False} if minor.makes_secrets else {})
     auto = {
@@ -171,7 +179,11 @@ def _make_certificates(config: MeshConfig, settings: Settings, minor: Minor) -> 
 
 
 def _set_images(values: dict[str, Any], settings: Settings) -> None:
-    """Add the repositories of all images to ``values`` if another registry is configured, or digests are off."""
+    """Add the repositories of all images to ``values`` if another registry is configured, or digests are off.
+
+    ``values`` are the Helm values of Cilium, and are changed in place. Each image gets ``repository`` and
+    ``useDigest``.
+    """
     if settings.registry == _REGISTRY and settings.digests:
         return
     pinned = {"useDigest": settings.digests}
@@ -189,12 +201,11 @@ def _set_images(values: dict[str, Any], settings: Settings) -> None:
 def choose_first_update(planned: Mapping[str, str], installed: Mapping[str, str], control: str) -> str:
     """Return the cluster whose Cilium is updated and verified first, or "" if no cluster needs to go first.
 
-    The result is "" if there is only one cluster, if all have their version, or if some have no Cilium yet. Then
-    nothing can be verified in between.
+    ``planned`` and ``installed`` map each host to a version. The choice is the first host that already has its planned
+    version, because an earlier run may have failed there, or else the first of all. The control plane ``control`` is
+    only chosen if there is no other candidate.
 
-    ``planned`` and ``installed`` map each host to a version. A cluster that already has its version is chosen again,
-    because an earlier run may have failed there. ``control`` is the control plane, which is only chosen if there is no
-    other candidate.
+    The result is "" if there is only one cluster, if all have their version, or if some have no Cilium yet.
     """
     updated = [name for name, version in planned.items() if installed.get(name) == version]
     if len(planned) < 2 or len(updated) == len(planned) or not all(installed.get(name) for name in planned):

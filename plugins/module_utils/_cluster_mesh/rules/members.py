@@ -100,8 +100,9 @@ def split_peers(
 ) -> tuple[dict[str, str], dict[str, str]]:
     """Return the new data of a Secret with Cilium's peers, and the entries of disconnected peers to keep for later.
 
-    ``current`` is the data of the Secret, and ``kept`` are the entries that were set aside earlier. A kept entry is
-    restored if its cluster is among ``members`` and is no longer ``disconnected``. A current entry replaces a kept one.
+    ``current`` is the data of the Secret, and ``kept`` are the entries that were set aside earlier. The entries and TLS
+    files of the peers in ``disconnected`` go to the second dictionary. Other kept entries are restored if their peer is
+    among ``members``, and are dropped otherwise. A current entry replaces a kept one.
     """
     entries = {**{key: value for key, value in kept.items() if _belongs_to(key, members)}, **current}
     removed = {key: value for key, value in entries.items() if _belongs_to(key, disconnected)}
@@ -109,5 +110,5 @@ def split_peers(
 
 
 def _belongs_to(key: str, peers: Collection[str]) -> bool:
-    """Return whether a key in the list of peers is the entry or one of the TLS files of one of these peers."""
+    """Return whether a key of the Secret with the peers is one of ``peers``, or begins with ``<peer>.etcd-client``."""
     return key in peers or any(key.startswith(f"{peer}.etcd-client") for peer in peers)

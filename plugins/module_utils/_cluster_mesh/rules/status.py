@@ -24,7 +24,8 @@ _ENDPOINT = re.compile(r"tunnelendpoint=(\S+)")
 def get_peer_states(status: Any) -> dict[str, dict[str, Any]]:
     """Return the state of each peer by its name, from the JSON status of a Cilium agent or of kvstoremesh.
 
-    The status of kvstoremesh is only the list of peers.
+    ``status`` is parsed: an agent's has the peers in ``cluster-mesh.clusters``, and that of kvstoremesh is only their
+    list. A state is the peer's unchanged entry, with keys such as ``ready``, ``connected`` and ``synced``.
     """
     entries = status if isinstance(status, list) else (status.get("cluster-mesh") or {}).get("clusters") or []
     return {entry["name"]: entry for entry in entries}
@@ -72,7 +73,8 @@ def get_probe_ages(health: Mapping[str, Any], now: datetime.datetime) -> dict[st
 def _get_probe_age(node: Mapping[str, Any], now: datetime.datetime) -> float | None:
     """Return the seconds since both a node and its health endpoint were last probed successfully.
 
-    The result is None if a probe has failed, and infinite if a probe is missing or too old.
+    ``node`` is an entry of ``cilium-health status``. ICMP or HTTP is enough for each of the two, and the older success
+    counts. The result is None if one has only failed, and infinite if a probe is missing or 15 minutes old.
     """
     addresses = [(node.get(kind) or {}).get("primary-address") or {} for kind in ("host", "health-endpoint")]
     probes_by_address = [
@@ -93,7 +95,7 @@ def _get_last_success(probes: Sequence[Mapping[str, Any]]) -> datetime.datetime 
 
 
 def _has_failed(probes: Sequence[Mapping[str, Any]]) -> bool:
-    """Return whether one of these probes reports an error."""
+    """Return whether one of these probes of Cilium reports an error, as a ``status`` that is not empty."""
     return any(each.get("status") for each in probes)
 
 
@@ -235,7 +237,8 @@ def _find_problems(
 ) -> list[str]:
     """Return a message for each problem of the connection to a peer.
 
-    The order is from near to far: programs, list of peers, connection, synchronisation, network.
+    The order is from near to far: programs, list of peers, connection, synchronisation, network. ``states`` maps
+    ``agents`` and ``kvstoremesh`` to the state of ``target`` in each of their Pods in the source cluster.
     """
     problems = [
         f"{pod['pod']}: {pod['problem']}" for program in _PROGRAMS for pod in source_state[program] if pod["problem"]
@@ -347,7 +350,8 @@ def _get_probes_of_running_nodes(
 ) -> dict[str, float | None]:
     """Return the ages of an agent's probes of a peer's nodes, without the nodes that the peer reports as lost.
 
-    The keys and the values are those of ``_get_probes``.
+    The keys are ``cluster/node``, and the values the seconds since the last success. A value is None if a probe has
+    failed, and infinite if a probe is missing or too old.
     """
     lost = {f"{target.name}/{node}" for node in target_state.get("lost_nodes", [])}
     return {node: age for node, age in _get_probes(agent, target.name).items() if node not in lost}

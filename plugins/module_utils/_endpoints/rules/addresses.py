@@ -72,7 +72,8 @@ def collect_members(
 def _get_member_list(clusters: Mapping[str, Mapping[str, Any]]) -> dict[str, dict[str, Any]]:
     """Return the first member list that a cluster or a member has returned, with its entries by name.
 
-    The dictionary is empty if there is no member list.
+    ``clusters`` maps each context to what was read there. A cluster's ``member_list`` is preferred to the ``members``
+    in its ``samples``. The dictionary is empty if there is no member list.
     """
     lists = [entry["member_list"] for entry in clusters.values() if entry.get("member_list")]
     lists += [
@@ -82,7 +83,11 @@ def _get_member_list(clusters: Mapping[str, Mapping[str, Any]]) -> dict[str, dic
 
 
 def _get_error(entry: Mapping[str, Any], sample: Mapping[str, Any] | None) -> str:
-    """Return why a member's state is unknown: an error of its cluster or its query, or a missing Pod, or else ""."""
+    """Return why a member's state is unknown: an error of its cluster or its query, or a missing Pod, or else "".
+
+    ``entry`` is what was read from the member's cluster, and its ``error`` comes first. ``sample`` is the member's own
+    answer, and None gives ``it has no Pod``.
+    """
     if entry.get("error"):
         return str(entry["error"])
     return str(sample["error"]) if sample else "it has no Pod"
@@ -97,7 +102,9 @@ def _get_addresses(
 ) -> list[Address]:
     """Return the valid addresses of a member, with those of Services for clients before those of peer Services.
 
-    The addresses that the member advertises are only used if no Service has an address.
+    ``entry`` has these Services of the member's cluster as ``own`` and ``peers``, and ``sample`` has the address of its
+    node. ``listed_member`` is its entry in the member list, whose ``client_urls`` give the scheme, and are the
+    addresses if no Service has one. ``reached`` of each address is still empty.
     """
     urls = [urlsplit(url) for url in listed_member.get("client_urls", [])]
     scheme = urls[0].scheme if urls else "http"
@@ -140,7 +147,8 @@ def _get_client_addresses(
 def _get_peer_addresses(service: Mapping[str, Any], client_port: int) -> list[tuple[str, str, int]]:
     """Return the kind, host and port of a peer Service: the addresses of its load balancer, or its DNS name.
 
-    For a link the DNS name is always used, because the certificate has the name of a link and not its address.
+    For a link the DNS name is always used, because the certificate has the name of a link and not its address. The kind
+    is always ``peer``, and the port ``client_port``.
     """
     metadata = service["metadata"]
     if service["spec"].get("type") == "LoadBalancer" and LINK_LABEL not in metadata.get("labels", {}):
@@ -204,6 +212,8 @@ def find_moved_addresses(clusters: Mapping[str, Mapping[str, Any]]) -> list[str]
     """Return a message for each member that advertises a peer address which its load balancer no longer has.
 
     A load balancer without any address is not reported, and neither is a member that the member list lacks.
+    ``clusters`` maps each context to what was read there: the peer Services as ``peers``, and a ``member_list`` or
+    ``samples`` with one.
     """
     member_list = _get_member_list(clusters)
     pairs = [(context, service) for context, entry in clusters.items() for service in entry.get("peers", [])]
@@ -216,7 +226,8 @@ def find_moved_addresses(clusters: Mapping[str, Mapping[str, Any]]) -> list[str]
 def _describe_moved_address(context: str, service: Mapping[str, Any], listed: Mapping[str, Mapping[str, Any]]) -> str:
     """Return a message if the member of a Service advertises an address that the Service does not have, or "".
 
-    A Service without any address is not reported.
+    ``listed`` is the member list by name, whose ``peer_urls`` are compared with the addresses of the Service's load
+    balancer. A Service without any address is not reported. ``context`` is only named in the message.
     """
     pod = service["spec"]["selector"][POD_NAME_LABEL]
     current = get_load_balancer_addresses(service)

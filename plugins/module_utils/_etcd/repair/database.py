@@ -89,8 +89,10 @@ def repair_database(module: Module[RepairSpec], database: Database) -> dict[str,
 def _make_observer(client: Client, spec: RepairSpec, database: Database) -> Observer:
     """Return an Observer for the module's options, the marks and the database's last restore.
 
-    Raises ModuleError if that restore was interrupted and no cluster ID is chosen. Also raises ModuleError if the
-    cluster ID is not hexadecimal, or if a marked context that is to be repaired does not lead to the recorded cluster.
+    It leaves out the marked contexts, except those in the option ``marked``. It keeps the etcd that the option
+    ``cluster_id`` names, or else that of a restore with given-up members. No member is asked yet. Raises ModuleError if
+    the last restore was interrupted and no cluster ID is chosen. Also raises ModuleError if the cluster ID is not
+    hexadecimal, or if a marked context that is to be repaired does not lead to the recorded cluster.
     """
     clients = Contexts(spec).clients()
     cluster = client.get(cluster_path(database.namespace, database.name), missing_ok=False)
@@ -155,7 +157,9 @@ def _settle_restore(client: Client, spec: SharedSpec, observer: Observer, facts:
 def _require_recorded(client: Client, clients: Mapping[str, Client], spec: RepairSpec) -> None:
     """Raise ModuleError if a marked context that is to be repaired does not lead to the recorded cluster.
 
-    The function ``verify_identity`` does not check marked contexts, because usually nothing is written to them.
+    These are the contexts in the option ``marked``. Each must be in ``clients``, and have the identity that the record
+    of contexts has for it. The function ``verify_identity`` does not check marked contexts, because usually nothing is
+    written to them.
     """
     record = read_record(client, spec.operator_namespace) or {}
     for context in spec.marked:
@@ -172,9 +176,10 @@ def _repair(
 ) -> tuple[list[str], EtcdFacts]:
     """Create missing objects, replace volumes, repair members and free space.
 
-    Returns a line for each thing that was done, and the state after it. The members are observed again, because another
-    run may have ended since the plan was made. Space is only freed if etcd is full or the option ``compact`` is set. A
-    full etcd also gets that attempt if the repair of a member fails. Raises ApiError and ModuleError.
+    Returns a line for each thing that was done, and the state after it. ``planned`` is the observation from which the
+    plan was made. The members are observed again, because another run may have ended since. The caller holds the Lease.
+    Space is only freed if etcd is full or the option ``compact`` is set. A full etcd also gets that attempt if the
+    repair of a member fails. Raises ApiError and ModuleError.
     """
     created = create_missing_objects(module, control, observer.available_clients, observer.database)
     volumes = plan_volumes(module, control, observer, planned)
@@ -198,9 +203,11 @@ def _repair(
 def _show_plan(
     module: Module, observation: Observation, steps: Sequence[Step], copies: Sequence[str]
 ) -> dict[str, Any]:
-    """Display the members and the plan of a repair, and return ``left_out``, ``table`` and ``diff``.
+    """Display a table of the members and the plan of a repair, and return them as part of the module's result.
 
-    ``copies`` has the lines about missing objects and new volumes.
+    ``copies`` has the lines about missing objects and new volumes, which precede the ``steps``. The result has the
+    displayed lines as ``table``, the Pods in marked clusters as ``left_out``, and a ``diff`` with the members before
+    and the plan after.
     """
     members = format_members(observation.facts)
     plan = [*copies, *format_steps(steps)]

@@ -220,10 +220,10 @@ def skip_restart_pause(pod: MemberPod, *, is_restarted: bool = False) -> bool:
 
 
 def _has_restart_pause(body: Mapping[str, Any], *, is_restarted: bool) -> bool:
-    """Check whether Kubernetes pauses before the next start of etcd in a Pod.
+    """Check whether Kubernetes pauses before the next start of etcd in the Pod ``body``.
 
-    Kubernetes starts a container at once only when it has ended for the first time. A running etcd only counts with
-    ``is_restarted``.
+    That is so if its container has restarted before, and either does not run now or is about to be ended, which
+    ``is_restarted`` says. Kubernetes starts a container at once only when it has ended for the first time.
     """
     statuses = body["status"].get("containerStatuses") or []
     return any(

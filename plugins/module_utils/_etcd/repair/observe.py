@@ -184,7 +184,8 @@ class Observer:
 def _is_stray(status: MemberStatus, disk: Disk | None) -> bool:
     """Check whether a member's etcd runs with an empty configuration file, as it does on a full volume.
 
-    It then listens only on localhost, and does not use its volume.
+    That is so if ``status`` has the cluster ID that etcd derives from its defaults, and ``disk`` has no data with that
+    ID. Such an etcd listens only on localhost, and does not use its volume.
     """
     return status.cluster_id == _UNCONFIGURED_ID and not (disk and disk.cluster_id == _UNCONFIGURED_ID)
 
@@ -192,10 +193,11 @@ def _is_stray(status: MemberStatus, disk: Disk | None) -> bool:
 def _describe_member(
     member: MemberFacts, status: MemberStatus | None, disk: Disk | None, cluster: str, obstacle: str
 ) -> MemberFacts:
-    """Complete the facts of a member from its status and its disk.
+    """Return a copy of ``member`` with the peer URL, the ID of its data and its health, from its status and its disk.
 
-    ``cluster`` is the cluster ID of the etcd to keep, and data of any other etcd counts as damaged. The member gets the
-    ``obstacle`` if too little is known about it.
+    The status counts more than the disk. ``cluster`` is the cluster ID of the etcd to keep: a member is healthy if it
+    has caught up with that etcd, and damaged if it has data of another. With neither a disk nor a status that has
+    caught up, the copy only gets ``obstacle``, the text that says why it cannot be repaired.
     """
     if status and (disk or status.has_caught_up):
         # What a running etcd says counts more than its disk, which somebody may have emptied.

@@ -40,7 +40,9 @@ class OpenLog:
 def parse_open_log(pod: MemberPod, output: str) -> OpenLog | None:
     """Parse the IDs of the data that etcd has open from the output of OPEN_LOG_COMMAND.
 
-    Returns None if etcd does not run, or has no data yet. Raises ApiError if etcd is just creating its WAL.
+    The first line of ``output`` says whether that data is still in its folder, and the second is the beginning of the
+    WAL in Base64. ``pod`` is only used for the error. Returns None if etcd does not run, or has no data yet. Raises
+    ApiError if etcd is just creating its WAL.
     """
     lines = output.splitlines()
     if len(lines) < 2:

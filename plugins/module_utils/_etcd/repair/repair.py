@@ -145,8 +145,8 @@ class Repair:
     def _give_up(self, step: Step, reason: str) -> str:
         """Return advice about a step that was not completed, and remove the learner if the step was its promotion.
 
-        A learner that does not catch up is removed from the member list, because it can have data with which it never
-        will.
+        ``reason`` is the last error, from which the advice is chosen. A learner that does not catch up is removed from
+        the member list, because it can have data with which it never will.
         """
         if step.action != PROMOTE or not self.observation.survivor:
             return suggest_cure(reason) or "Check the log of its Pod, then run again. The run continues from here."
@@ -157,9 +157,10 @@ class Repair:
         )
 
     def _apply(self, step: Step) -> str:
-        """Try a step once, and return why it is not possible yet, or "" if it was done.
+        """Carry out a step once, in the member list or on a disk, and return "" or else why it is not possible yet.
 
-        Raises ApiError if Kubernetes or etcd denies the permission.
+        The reason of an ApiError is returned, unless Kubernetes or etcd denies the permission: then it is raised. A
+        learner is not promoted while the container of its etcd does not run.
         """
         if step.action == PROMOTE and self.observation.pods.reachable[step.pod].container != ETCD_CONTAINER:
             # etcd would accept this. But it accepts no other new member while a voter does not run.
@@ -173,13 +174,14 @@ class Repair:
         return ""
 
     def _change(self, action: str, step: Step) -> None:
-        """Carry out one action for the member of a step, on its disk or in etcd's member list.
+        """Carry out ``action``, in place of the step's own action, for the member of a step.
 
-        ``action`` is used in place of the step's own action. Everything but the disks is changed through another,
-        healthy member, which must exist for every action. Before REMOVE and ADD, a member with an empty disk is kept
-        from starting. EMPTY restarts etcd, and only renames the data if it belongs to another etcd or a restore may
-        have given it up. EMPTY and START can delete the Pod, so that it starts without a pause. Raises ApiError and
-        ModuleError.
+        REMOVE, ADD (as a learner), PROMOTE and DISARM run etcdctl in another, healthy member, which must exist for
+        every action. Before REMOVE and ADD, a member with an empty disk is kept from starting.
+
+        PROTECT forbids a start with an empty disk. START lets a learner join. EMPTY deletes the member's data and
+        restarts etcd, but keeps the data under another name if it belongs to another etcd or a restore may have given
+        it up. START and EMPTY can delete the Pod, so that it starts without a pause. Raises ApiError and ModuleError.
         """
         observation = self.observation
         member_id = f"{int(step.member_id or 0):x}"

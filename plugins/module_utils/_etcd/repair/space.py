@@ -24,10 +24,10 @@ _QUOTA_SCRIPT = f'{MEMBER_FUNCTIONS}space "$LIMIT"; cat "$FOLDER/etcd.conf"'
 def free_space(module: Module, observation: Observation) -> list[str]:
     """Compact the history of an etcd, defragment its healthy members one at a time, and clear its alarms.
 
-    Returns a line for each of these members with its size before and after. A member whose volume has no room for a
-    second copy of its database is not defragmented. The observation must show a quorum. If a run was killed, the next
-    run repeats everything. Raises ApiError, and ModuleError if the database is still full or a member does not come
-    back.
+    The history is deleted up to the latest revision that all these members have. Displays and returns a line for each
+    of these members with its size before and after. A member whose volume has no room for a second copy of its database
+    is not defragmented. The observation must show a quorum. If a run was killed, the next run repeats everything.
+    Raises ApiError, and ModuleError if the database is still full or a member does not come back.
     """
     healthy = {member.pod for member in observation.facts.members if member.is_healthy}
     statuses = {name: status for name, status in observation.statuses.items() if name in healthy}

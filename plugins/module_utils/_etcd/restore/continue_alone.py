@@ -89,7 +89,8 @@ def _await_source(target: RestoredDatabase, interrupted: Restore) -> MembersView
 def _is_known(restore: Restore | None, working: Voter, give_up: Collection[str]) -> bool:
     """Check whether an etcd with a quorum is already what this run was asked to make.
 
-    That is so if the last restore has made this etcd, or if ``give_up`` names no member that was not given up before.
+    That is so if the last ``restore`` has made the etcd of ``working``, a member with a quorum. It is also so if that
+    restore has already given up all Pods in ``give_up``, and so if ``give_up`` is empty.
     """
     if restore and restore.get("new_id") == working.cluster_id:
         return True
@@ -232,10 +233,11 @@ def _has_quorum(target: RestoredDatabase, pod: MemberPod) -> bool:
 
 
 def _complete(target: RestoredDatabase, restore: Restore, pod: MemberPod) -> bool:
-    """Clean the source member's volume, close the restore's entry, and return whether the new etcd is in use.
+    """End a restore in the volume of its source ``pod`` and in the record, and return whether the new etcd is in use.
 
-    If the old etcd works, because lost members have returned in time, the member keeps its own data, and the record of
-    restores gets its earlier content back. Then nobody was given up, except in an earlier restore.
+    The working files are deleted. If the member runs with another cluster ID than before, the restore is recorded as
+    finished. Otherwise the lost members have returned in time: the member keeps its own data, and the record of
+    restores gets its earlier content back, so that this restore gives up nobody.
     """
     cluster_id = read_state(pod).cluster_id
     is_new = cluster_id != restore.get("cluster_id")

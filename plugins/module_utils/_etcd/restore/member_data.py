@@ -137,8 +137,9 @@ _CLEAN_SCRIPT = _FUNCTIONS + 'rm -rf "$work"'
 def read_progress(pod: MemberPod, token: str = "") -> str:
     """Return what a restore has left in a member's volume: NONE, OUTDATED, PREPARED, REPLACED or USED.
 
-    ``token`` is the cluster token of the new etcd, if it is known. Data that was restored with another token is
-    OUTDATED. Raises ApiError.
+    Restored data is PREPARED while it is next to the member's own, REPLACED when it is in its place, and USED when etcd
+    has written to it. It is OUTDATED if it is incomplete, is from before the member's last write, or has another
+    cluster token than ``token``, if that is given. Raises ApiError.
     """
     return pod.run_script("a check of its volume", _PROGRESS_SCRIPT, TOKEN=token).strip()
 
@@ -243,9 +244,10 @@ def clean_volume(pod: MemberPod) -> None:
 
 
 def _choose_lasting_container(pod: MemberPod) -> MemberPod:
-    """Return the same Pod with a container in which the folder of etcd can be renamed. Raises ApiError.
+    """Return the same Pod with the container of KubeBlocks' agent if that runs, for renaming the folder of etcd.
 
     etcd looks for old files every 30 seconds, and ends if its folder is gone. All programs in its container end too.
+    Raises ApiError if the Pod cannot be read.
     """
     body = pod.client.get(f"/api/v1/namespaces/{pod.namespace}/pods/{pod.name}") or {}
     return replace(pod, container=choose_container(body, AGENT_CONTAINER) or pod.container)

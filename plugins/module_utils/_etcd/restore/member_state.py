@@ -55,7 +55,8 @@ class RestoredMember:
 def read_state(pod: MemberPod) -> RestoredMember:
     """Find out whether the member in a Pod has a quorum, which etcd its data belongs to, and who votes there.
 
-    Raises ApiError if etcd does not run.
+    The result's ``state`` is QUORUM, ALONE (without a quorum), LEARNER or UNCLEAR. No user of etcd is needed. Raises
+    ApiError if etcd does not run.
     """
     commands = (OPEN_LOG_COMMAND, "ask_etcd 2 endpoint status", _READ_COMMAND, _LIST_COMMAND)
     results = pod.run_commands("a check of etcd", *commands, timeout=_SECONDS)
@@ -80,7 +81,9 @@ def read_state(pod: MemberPod) -> RestoredMember:
 def _find_state(code: int, output: str) -> tuple[MemberCondition, str]:
     """Return a member's state and the reason for it, from the exit code and output of a linearizable read.
 
-    A refusal for lack of a user counts as QUORUM, because etcd checks the user only after it has reached the quorum.
+    The state is QUORUM with the reason "" after a success, LEARNER if a learner refuses, ALONE after a timeout or
+    without a leader, and otherwise UNCLEAR. A refusal for lack of a user counts as QUORUM, because etcd checks the user
+    only after it has reached the quorum.
     """
     reason = find_reason(output)
     if not code or is_user_missing(reason):

@@ -36,8 +36,8 @@ def find_source_problem(statuses: Mapping[str, MemberStatus], problems: Mapping[
 def choose_source(statuses: Mapping[str, MemberStatus]) -> str:
     """Return the Pod of the member that should save the snapshot, among those that have the latest writes.
 
-    A member that most of these list is preferred, and then a follower, because the leader has the most work. Call
-    ``find_source_problem`` first: at least one member must have caught up.
+    A member that is in the member lists of most of them is preferred, and then a follower, because the leader has the
+    most work. Call ``find_source_problem`` first: at least one member must have caught up.
     """
     healthy = {name: status for name, status in statuses.items() if status.has_caught_up}
     lists = [{entry["id"] for entry in status.listed} for status in healthy.values()]
@@ -51,7 +51,8 @@ def choose_source(statuses: Mapping[str, MemberStatus]) -> str:
 def find_space_problem(sizes: Mapping[str, int], copies: int) -> str:
     """Return why a member's volume has no room for ``copies`` snapshots and a reserve, or "" if it has.
 
-    A full volume would stop the member. ``sizes`` has ``free`` and ``database``, in bytes.
+    ``sizes`` has the bytes that are ``free``, and those of the ``database``, which is as large as a snapshot. The
+    reserve is 160 MiB, because a full volume would stop the member.
     """
     needed = copies * sizes["database"] + _RESERVE
     if sizes["free"] >= needed:

@@ -19,7 +19,7 @@ def require_safe_change(context: str, observed: Mapping[str, Any] | None, desire
 
     The placement, the number of replicas, the type of the peer Services and the annotations of their load balancers
     must stay. A Cluster without a component ``etcd`` is refused too. ``observed`` is None for a new Cluster, which
-    always passes.
+    always passes. ``context`` is only for the message.
     """
     if observed is None:
         return
@@ -90,7 +90,8 @@ def _get_issuer(cluster: Mapping[str, Any]) -> Any:
 def _require_same_annotations(prefix: str, observed: Mapping[str, Any], desired: Mapping[str, Any]) -> None:
     """Raise ModuleError if the annotations of the members' load balancers would change.
 
-    With other annotations, a cloud may recreate the load balancers with new addresses, for all members at once.
+    ``observed`` and ``desired`` are Clusters, and ``prefix`` is the beginning of the error message. With other
+    annotations, a cloud may recreate the load balancers with new addresses, for all members at once.
     """
     old, new = (_get_peer_service(body).get("annotations") or {} for body in (observed, desired))
     differing = sorted(key for key in {*old, *new} if old.get(key) != new.get(key))

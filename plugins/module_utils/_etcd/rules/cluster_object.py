@@ -59,8 +59,9 @@ def make_cluster(spec: EtcdSpec) -> dict[str, Any]:
 def add_pod_settings(cluster: dict[str, Any], settings: Mapping[str, Any]) -> None:
     """Write the node selector, tolerations, labels and annotations for an etcd's Pods into its Cluster.
 
-    ``cluster`` is changed in place. An annotation of the component says which settings come from this collection, and
-    lets the operator notice another priority class. Pull Secrets are left out, because the members get them from the
+    ``cluster`` is changed in place. ``settings`` comes from ``make_pod_settings``, and replaces our earlier settings,
+    while those of others stay. An annotation of the component says which settings come from this collection, and lets
+    the operator notice another priority class. Pull Secrets are left out, because the members get them from the
     operator.
     """
     component = next(each for each in cluster["spec"]["componentSpecs"] if each["name"] == ETCD)
@@ -100,13 +101,20 @@ def _replace_own(
 
 
 def list_removed_annotations(observed: Mapping[str, Any], desired: Mapping[str, Any]) -> set[str]:
-    """Return the keys of the annotations that this collection has given the members and no longer desires."""
+    """Return the keys of the annotations that this collection has given the members and no longer desires.
+
+    ``observed`` and ``desired`` are Clusters, of which the noted Pod settings are compared.
+    """
     before, now = (get_pod_settings(each).get(METADATA, {}).get("annotations", {}) for each in (observed, desired))
     return {*before} - {*now}
 
 
 def get_pod_settings(cluster: Mapping[str, Any]) -> dict[str, Any]:
-    """Return the Pod settings that this collection has noted in an etcd's Cluster, or an empty dictionary."""
+    """Return the Pod settings that this collection has noted in an etcd's Cluster, or an empty dictionary.
+
+    They are JSON in an annotation of the component ``etcd``: the node selector, the tolerations, the priority class,
+    and the labels and annotations, as far as they are set.
+    """
     components = [each for each in cluster["spec"].get("componentSpecs") or [] if each["name"] == ETCD]
     try:
         return dict(json.loads(components[0]["annotations"][_SETTINGS]))
@@ -129,7 +137,11 @@ def has_tls(cluster: Mapping[str, Any]) -> bool:
 
 
 def _make_peer_service(spec: EtcdSpec) -> dict[str, Any]:
-    """Return the entry of a Cluster that gives each member a Service through which the others reach it."""
+    """Return the entry of a Cluster that gives each member a Service through which the others reach it.
+
+    It is the entry ``peer`` of the component's ``services``. The option ``peer_exposure`` chooses between a global
+    ClusterIP Service in a mesh, and a LoadBalancer with the annotations of the clouds.
+    """
     exposure = spec.peer_exposure
     annotations_option = spec.peer_annotations
     if exposure == MESH:

@@ -71,12 +71,15 @@ _WITH_TLS = f"""\
 
 
 def get_config_map_name(cluster: str) -> str:
-    """Return the name of the ConfigMap in the control plane that has the etcd.conf of the Cluster with this name."""
+    """Return ``CLUSTER-etcd-configuration``, the ConfigMap with a Cluster's etcd.conf in the control plane."""
     return f"{cluster}-etcd-configuration"
 
 
 def make_reference(cluster: str) -> dict[str, Any]:
-    """Return the entry for a component's ``configs`` that makes the operator use the etcd's own configuration."""
+    """Return the entry for a component's ``configs`` that makes the operator use the etcd's own configuration.
+
+    ``cluster`` is the name of the Cluster. The entry refers to the ConfigMap ``CLUSTER-etcd-configuration``.
+    """
     return {"name": "config", "externalManaged": False, "configMap": {"name": get_config_map_name(cluster)}}
 
 

@@ -39,7 +39,8 @@ def parse_output(text: str) -> Any:
 def explain_exit(code: int, output: str) -> str:
     """Return a line that says why a command has failed, from its exit code and its output.
 
-    The code 137 means that the command was killed. For any other code, the line is that of ``find_reason``.
+    The code 137 means that the command was killed. For any other code, the line is the output's last ``Error:`` line
+    without that word, or else its last line that is no JSON.
     """
     if code == _KILLED:
         return "it was killed, because the container ended or has too little memory"
@@ -58,10 +59,16 @@ def find_reason(text: str) -> str:
 
 
 def suggest_cure(reason: str) -> str:
-    """Return a sentence that says what to do about an error of etcdctl, or "" if there is no advice."""
+    """Return a sentence that says what to do about an error of etcdctl, or "" if there is no advice.
+
+    ``reason`` is searched for known texts, such as "no leader", "permission denied" or "database space exceeded".
+    """
     return next((cure for part, cure in _CURES.items() if part in reason), "")
 
 
 def is_user_missing(reason: str) -> bool:
-    """Check whether an error says that etcd needs a user for the command, or a user with more rights."""
+    """Check whether an error says that etcd needs a user for the command, or a user with more rights.
+
+    That is so if ``reason`` contains "user name is empty" or "permission denied". A wrong password does not count.
+    """
     return suggest_cure(reason) == _USER_CURE

@@ -42,7 +42,7 @@ class MemberStatus:
 
     @property
     def has_caught_up(self) -> bool:
-        """Check whether the member has a quorum and all committed writes, which its member list shows.
+        """Check whether the member has a quorum and all committed writes, which is so if ``listed`` is not empty.
 
         The member list is a linearizable read, which only succeeds when the member has applied what was committed
         before.
@@ -53,7 +53,7 @@ class MemberStatus:
 def parse_status(answer: Any) -> MemberStatus | None:
     """Convert the JSON of ``etcdctl endpoint status`` for one endpoint to a status, or None if it is invalid.
 
-    The result has no member list and no alarms, because other commands give those.
+    ``answer`` is already parsed. The result has no member list and no alarms, because other commands give those.
     """
     try:
         status = answer[0]["Status"]
@@ -74,7 +74,10 @@ def parse_status(answer: Any) -> MemberStatus | None:
 
 
 def parse_members(answer: Any) -> MemberList:
-    """Convert the JSON of ``etcdctl member list`` to a MemberList, which is empty if the JSON is invalid."""
+    """Convert the parsed JSON of ``etcdctl member list`` to the cluster ID and the members.
+
+    Both are empty if ``answer`` is invalid.
+    """
     try:
         members = [_parse_entry(entry) for entry in answer["members"]]
         return MemberList(str(answer["header"]["cluster_id"]), members)
@@ -83,7 +86,7 @@ def parse_members(answer: Any) -> MemberList:
 
 
 def parse_alarms(answer: Any) -> set[int]:
-    """Return the types of the active alarms, as numbers, from the JSON of ``etcdctl alarm list``."""
+    """Return the types of the active alarms from the parsed JSON of ``etcdctl alarm list``: 1 is NOSPACE, 2 CORRUPT."""
     return {entry["alarm"] for entry in (answer or {}).get("alarms") or []}
 
 

@@ -35,7 +35,8 @@ class MemberList(NamedTuple):
 def parse_member_list(text: str) -> MemberList:
     """Parse the cluster ID and the members from output that contains that of the Bash function ``member_list``.
 
-    The result is empty if the output has no valid member list.
+    That is a line ``X-Etcd-Cluster-Id: HEX [JSON of the members]``. The IDs in the result are decimal. The result is
+    empty if the output has no valid member list.
     """
     match = _MEMBER_LIST.search(text)
     if match is None:
@@ -49,8 +50,9 @@ def parse_member_list(text: str) -> MemberList:
 def parse_member(entry: Mapping[str, Any]) -> ListedMember:
     """Convert one JSON entry of etcd's member list to a ListedMember.
 
-    Clients can change the URLs, and a member can change its name. So a name that is not a host name becomes "", and
-    invalid URLs are left out, which ``has_other_urls`` then shows.
+    It has the decimal ``id``, the ``name``, ``learner``, ``peer_urls`` and ``client_urls``. Clients can change the
+    URLs, and a member can change its name. So a name that is not a host name becomes "", and invalid URLs are left out,
+    which ``has_other_urls`` then shows.
     """
     peer_urls = entry.get("peerURLs") or []
     client_urls = entry.get("clientURLs") or []
@@ -177,9 +179,10 @@ def _compare_with_member_list(
 
 
 def choose_new_role_label(sample: MemberSample) -> str:
-    """Return the role label that a member's Pod should get, or "" if its label is right or its role is not certain.
+    """Return "leader" or "follower" if a member's Pod needs that role label, or "" if its label is right.
 
-    The role is only certain if a read through the member has reached the quorum, which a learner refuses.
+    The result is also "" if the role is not certain: the member knows no leader, or no read through it has reached the
+    quorum, as with a learner.
     """
     if not sample["linearizable"] or sample["leader_id"] == "0":
         return ""
@@ -190,8 +193,9 @@ def choose_new_role_label(sample: MemberSample) -> str:
 def parse_member_view(text: str) -> MemberView:
     """Parse from the output of a member's probe which API servers and members it reaches, and its member list.
 
-    MemberView describes the keys. The member list is that of the quorum if there is one, and otherwise the member's
-    own. Member IDs are hexadecimal here. The output may be incomplete.
+    ``api`` and ``peers`` say by name what responds, and ``reads`` whether a linearizable read has succeeded.
+    ``voters``, ``learners`` and ``listed`` come from the member list. That is the list of the quorum if ``by_quorum``
+    is set, and otherwise the member's own. Member IDs are hexadecimal here. The output may be incomplete.
     """
     api: dict[str, bool] = {}
     peers: dict[str, bool] = {}

@@ -33,7 +33,11 @@ def get_failure_tolerance(voters: int) -> int:
 
 
 def count_voters_by_domain(replicas: int, placement: Sequence[str], domains: Mapping[str, str]) -> Counter[str]:
-    """Count how many members a placement puts into each failure domain."""
+    """Count how many members a placement puts into each failure domain.
+
+    The members take the contexts of ``placement`` in turn. ``domains`` has the failure domain of each context, and a
+    context that it lacks is a domain of its own.
+    """
     return Counter(get_failure_domain(context, domains) for context in assign_contexts(replicas, placement))
 
 
@@ -120,7 +124,8 @@ def describe_placement(
 ) -> str:
     """Return a text that says how the members are spread over failure domains, and what the worst loss causes.
 
-    If that loss stops writes, the text also says what would make the placement safe.
+    An example is "3 members over 3 failure domains: 1/1/1. Any one may fail. Spare members after that: 0". If that loss
+    stops writes, the text suggests another number of members, or more contexts from ``data_planes``.
     """
     analysis = analyze_placement(replicas, placement, domains)
     spread = "/".join(str(loss["lost"]) for loss in analysis["losses"])
@@ -141,7 +146,11 @@ def describe_placement(
 
 
 def _describe_change(change: Mapping[str, Any], replicas: int) -> str:
-    """Describe a suggested change of a placement in words, such as "5 members with k8s-3 as well"."""
+    """Describe a suggested change of a placement in words, such as "5 members with k8s-3 as well".
+
+    ``change`` has the new number of ``replicas``, and the ``contexts`` to add. That number is left out if it equals the
+    argument ``replicas``, which is the present number.
+    """
     members = [f"{change['replicas']} members"] if change["replicas"] != replicas else []
     contexts = [f"{', '.join(change['contexts'])} as well"] if change["contexts"] else []
     return " with ".join(members + contexts)

@@ -28,7 +28,7 @@ _IMPACT = "a Pod that reaches it can run programs in the members"
 
 
 def get_name(database: Database) -> str:
-    """Return the name of an etcd's NetworkPolicy, and of the ConfigMap with the result of its last check."""
+    """Return ``WORKLOAD-ports``, the name of an etcd's NetworkPolicy and of the ConfigMap with its last check."""
     return f"{database.workload}-ports"
 
 
@@ -49,12 +49,15 @@ def make_policy(database: Database) -> dict[str, Any]:
 
 
 def make_record(database: Database, result: str) -> dict[str, Any]:
-    """Return the ConfigMap that saves the result of a check of the agent's ports: one of RESULTS, or ""."""
+    """Return the ConfigMap that saves the ``result`` of a check of the agent's ports under the key ``agent``.
+
+    ``result`` is OPEN, CLOSED, UNKNOWN, or "" for no check. Nothing is written here.
+    """
     return {"apiVersion": "v1", "kind": "ConfigMap", "metadata": _make_metadata(database), "data": {"agent": result}}
 
 
 def parse_record(body: Mapping[str, Any] | None) -> str:
-    """Return the result of the last check of the ports from its ConfigMap: one of RESULTS, or "" if it has none."""
+    """Return the last check's result from the ConfigMap ``body``: OPEN, CLOSED, UNKNOWN, or "" if it has none."""
     result = ((body or {}).get("data") or {}).get("agent")
     return str(result) if result in RESULTS else ""
 
@@ -67,9 +70,9 @@ def _are_isolated(policies: Sequence[Policy], members: Sequence[Mapping[str, str
 def is_replaced(policies: Sequence[Policy], members: Sequence[Mapping[str, str]]) -> bool:
     """Check whether other NetworkPolicies already say who may reach each member, so that ours must be left out.
 
-    Policies only add to each other, so ours would let in those whom the others keep out. Only policies that name the
-    peer port count, which a policy for an exporter or for clients does not. ``members`` has the labels of each member's
-    Pod.
+    That is so if each member is selected by an ingress policy that names the peer port, which a policy for an exporter
+    or for clients does not. Policies only add to each other, so ours would let in those whom the others keep out.
+    ``members`` has the labels of each member's Pod.
     """
 
     def names_peer_port(policy: Policy) -> bool:
@@ -82,7 +85,11 @@ def is_replaced(policies: Sequence[Policy], members: Sequence[Mapping[str, str]]
 def _list_opening(
     policies: Sequence[Policy], members: Sequence[Mapping[str, str]], ports: Mapping[str, int]
 ) -> list[str]:
-    """Return the sorted names of the NetworkPolicies that allow some source to reach these ports of a member."""
+    """Return the sorted names of the NetworkPolicies that allow some source to reach these ports of a member.
+
+    ``members`` has the labels of each member's Pod, and ``ports`` has the numbers by name. One port of one member is
+    enough.
+    """
     names = set()
     for labels, port in product(members, ports.values()):
         for policy in select_isolating(policies, labels, "ingress"):

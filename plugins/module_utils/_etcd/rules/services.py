@@ -53,7 +53,10 @@ def _make_shared_service(database: Database) -> dict[str, Any]:
 def _make_service(
     database: Database, name: str, labels: Mapping[str, str], selector: Mapping[str, str]
 ) -> dict[str, Any]:
-    """Return a Service for etcd's client port that selects the database's Pods that match ``selector``."""
+    """Return a Service for etcd's client port that selects the database's Pods that match ``selector``.
+
+    ``selector`` and ``labels`` are added to the database's own. ``labels`` are for the Service itself.
+    """
     return {
         "apiVersion": "v1",
         "kind": "Service",

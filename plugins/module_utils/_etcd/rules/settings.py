@@ -62,7 +62,8 @@ def get_round_trip(times: Mapping[str, Sequence[float]]) -> float:
 def choose_quota(volume: str) -> int:
     """Return the quota in bytes that fits a new etcd's volume, or 0 for etcd's default of 2 GiB.
 
-    ``volume`` is a size such as ``2Gi``. The default is used if it fits, or if the size is unknown.
+    ``volume`` is a size such as ``2Gi``. The quota is half of what is left of 93 % of it after 1 GiB, and at least 64
+    MiB. The default is used if it fits, or if the size is unknown.
 
     If the database reaches its quota, etcd refuses writes. If the volume is full first, all members end. The volume
     also holds the log, the addon's programs, and a second copy of the database while that is defragmented.
@@ -73,7 +74,7 @@ def choose_quota(volume: str) -> int:
 
 
 def find_volume_problem(volume: str) -> str:
-    """Return why a new etcd cannot have volumes of this size, or an empty string."""
+    """Return why a new etcd cannot have volumes of this size, or "" if ``volume`` is a valid size of at least 1.5Gi."""
     if not is_size(volume):
         return f"etcd_storage is {volume!r}, which is not a size. Write it like 2Gi"
     if parse_size(volume) < parse_size(_SMALLEST_VOLUME):
@@ -102,7 +103,8 @@ def find_unusable_quota(quota: int, sizes: Mapping[str, Mapping[str, int]]) -> l
 def find_tight_quota(quota: int, sizes: Mapping[str, Mapping[str, int]]) -> list[str]:
     """Return a line for each member whose volume has no room for two copies of a database as large as the quota.
 
-    The arguments are those of ``find_unusable_quota``.
+    ``quota`` is in bytes, and 0 means etcd's default. ``sizes`` has, for each member, the bytes of its ``database`` and
+    its ``log``, and those that are ``free`` in its volume.
     """
     quota = quota or _DEFAULT_QUOTA
     return [
@@ -114,7 +116,10 @@ def find_tight_quota(quota: int, sizes: Mapping[str, Mapping[str, int]]) -> list
 
 
 def _find_room(size: Mapping[str, int]) -> int:
-    """Return the bytes of a member's volume that the database may use when the log has its full size."""
+    """Return the bytes of a member's volume that the database may use when the log has its full size.
+
+    That is ``database`` plus ``free`` in ``size``, less what its ``log`` still lacks of 512 MiB.
+    """
     return size["database"] + size["free"] - max(_LOG_SIZE - size["log"], 0)
 
 
@@ -159,14 +164,18 @@ def _choose_heartbeat(current: int, round_trip: float) -> int:
 def _choose_election(current: int, heartbeat: int) -> int:
     """Return an election timeout of ten heartbeats, or the current one if it is one to two times that long.
 
-    All times are in milliseconds, and the ten heartbeats are cut to etcd's limit.
+    All times are in milliseconds, and the ten heartbeats are cut to etcd's limit of 50000.
     """
     best = min(_ELECTION_HEARTBEATS * heartbeat, _MAX_ELECTION)
     return current if best <= current <= 2 * best else best
 
 
 def find_invalid_settings(requested: RequestedSettings, chosen: Mapping[str, str]) -> list[str]:
-    """Return a line for each chosen timeout, and each requested quota or retention, that etcd would refuse."""
+    """Return a line for each chosen timeout, and each requested quota or retention, that etcd would refuse.
+
+    The election timeout in ``chosen`` must be at least five heartbeats, and at most 50000 ms. The quota must be a size
+    such as ``4Gi``, and the retention a number of hours or a time such as ``30m``.
+    """
     heartbeat = int(chosen[HEARTBEAT])
     election = int(chosen[ELECTION])
     problems = []
@@ -187,7 +196,8 @@ def find_invalid_settings(requested: RequestedSettings, chosen: Mapping[str, str
 def read_settings(configuration: str) -> dict[str, str]:
     """Parse the settings that this collection manages from the text of an etcd.conf.
 
-    The keys are those of DEFAULTS, and a setting that the text lacks gets its value from there.
+    The keys are ``heartbeat-interval``, ``election-timeout``, ``quota-backend-bytes``, ``auto-compaction-retention``
+    and ``snapshot-count``. A setting that the text lacks gets etcd's default.
     """
     found = {name: value.strip("\"'") for name, value in _LINE.findall(configuration)}
     return {name: found.get(name, default) for name, default in DEFAULTS.items()}

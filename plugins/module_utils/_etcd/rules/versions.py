@@ -42,7 +42,10 @@ def find_update_problem(formats: Collection[str], requested: str) -> str:
 
 
 def find_tls_problem(requested: str) -> str:
-    """Return why the requested version of etcd is too old for TLS, or "" if it is not or none is requested."""
+    """Return why etcd cannot have TLS if the ``requested`` version is older than 3.5.15, and otherwise "".
+
+    A text that is empty or no version passes.
+    """
     version = parse_version(requested)
     if version is None or version >= (3, 5, 15):
         return ""

@@ -229,6 +229,9 @@ def make_policy(
 ) -> list[dict[str, Any]]:
     """Return the ValidatingAdmissionPolicy for marked contexts and its binding, in the order of their creation.
 
+    The policy denies changes that marked contexts would miss, such as creating, deleting or scaling a Cluster with
+    members there, and its OpsRequests other than backups.
+
     ``affected`` names the Clusters with members in the ``marked`` contexts, and ``former`` the Clusters that were
     deleted while they had members there, both as ``namespace/name``. ``series`` is the release series of KubeBlocks,
     which determines the API groups and versions that the policy matches.
@@ -249,7 +252,9 @@ def make_policy(
 def _make_list(variable: str, names: Sequence[str]) -> list[dict[str, str]]:
     """Return the variables of the policy that define ``variable`` as a sorted list of names.
 
-    An expression may have 100,000 characters, so a long list is put together from several variables.
+    Each variable has a ``name`` and a CEL ``expression``. Up to 500 names need only one. More are split into
+    ``variable_0``, ``variable_1`` and so on, which a last one joins, because an expression may have 100,000 characters.
+    Empty names and duplicates are dropped.
     """
     ordered = sorted({name for name in names if name})
     if len(ordered) <= _MAX_NAMES:
@@ -260,7 +265,7 @@ def _make_list(variable: str, names: Sequence[str]) -> list[dict[str, str]]:
 
 
 def _format_list(names: Sequence[str]) -> str:
-    """Format names as a list in CEL.
+    """Format names as a list in CEL, such as ``["a", "b"]``.
 
     Unicode is not escaped, because CEL does not support JSON's escapes of characters beyond 16 bits.
     """

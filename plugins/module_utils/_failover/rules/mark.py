@@ -138,12 +138,19 @@ def check_mark(marked_after: Sequence[str], facts: MarkFacts, purpose: str = FAI
 
 
 def find_unknown_risks(accepted: Iterable[str]) -> list[str]:
-    """Return the accepted ids of ``failover`` and ``failback`` that are no risks, so that they would have no effect."""
+    """Return the ids in ``accepted`` that begin with ``failover.`` or ``failback.``, but are not in ``RISKS``.
+
+    Accepting them would have no effect. Ids with other beginnings are ignored.
+    """
     return [risk for risk in accepted if risk.startswith(("failover.", "failback.")) and risk not in RISKS]
 
 
 def _get_change(marked_after: Sequence[str], facts: MarkFacts) -> _Change:
-    """Determine which of the operator's contexts are requested, which get a new mark, and which stay unmarked."""
+    """Determine which of the operator's contexts are requested, which get a new mark, and which stay unmarked.
+
+    They are ``known`` (those in ``marked_after``), ``to_mark`` and ``remaining`` of the result, in the operator's
+    order.
+    """
     known = [context for context in facts.operator_contexts if context in marked_after]
     to_mark = [context for context in known if context not in facts.marked]
     return _Change(
@@ -156,7 +163,11 @@ def _get_change(marked_after: Sequence[str], facts: MarkFacts) -> _Change:
 
 
 def _check_names(marked_after: Sequence[str], change: _Change, facts: MarkFacts) -> list[Finding]:
-    """Return a refusal for each needed context that is missing in the operator's arguments or kubeconfig."""
+    """Return a refusal for each needed context that is missing in the operator's arguments or kubeconfig.
+
+    The contexts in ``marked_after`` are always needed. If one gets a new mark, so are all the others, because the
+    operator then restarts.
+    """
     # A restarted operator looks up all its contexts, and needs every marked one in its arguments.
     looked_up = [*facts.operator_contexts, *facts.marked] if change.to_mark else []
     names = dict.fromkeys([*looked_up, *change.known, *marked_after])
@@ -279,9 +290,9 @@ def _check_majority(change: _Change, facts: MarkFacts) -> list[Finding]:
 
 
 def _check_verdicts(change: _Change, facts: MarkFacts, purpose: str) -> list[Finding]:
-    """Return a refusal for each context to mark that is not known to be unreachable.
+    """Return a refusal for each context that would get a new mark although its verdict is neither DEAD nor API_DOWN.
 
-    For maintenance, a context that responds is allowed too, and only an uncertain verdict is refused.
+    With the ``purpose`` maintenance, ALIVE and DATA_DOWN are allowed too, and only an uncertain verdict is refused.
     """
     accepted_verdicts = (*UNREACHABLE, Health.ALIVE, Health.DATA_DOWN) if purpose == MAINTENANCE else UNREACHABLE
     verdicts = {context: facts.verdicts.get(context, Health.UNKNOWN) for context in change.to_mark}
@@ -297,7 +308,8 @@ def _check_verdicts(change: _Change, facts: MarkFacts, purpose: str) -> list[Fin
 def _refuse_weak_evidence(context: str, verdict: Health, *, has_control_plane_view: bool) -> Finding:
     """Return the refusal for a context whose verdict is uncertain.
 
-    The user can only accept that refusal if a Pod of the control plane was queried.
+    With ``has_control_plane_view``, a Pod of the control plane was queried, and the refusal is the risk
+    ``failover.weak_evidence``. Otherwise it is ``failover.not_dead``, which nobody may accept.
     """
     return Finding(
         WEAK_EVIDENCE if has_control_plane_view else NOT_DEAD,
@@ -365,8 +377,8 @@ def _check_quorums(change: _Change, facts: MarkFacts) -> list[Finding]:
 def _check_operations(change: _Change, facts: MarkFacts) -> list[Finding]:
     """Return a refusal for each database that has running OpsRequests and members in a context to mark.
 
-    An operation that waits only for unreachable contexts never ends, so users may accept that refusal. They cannot
-    accept the others.
+    If all contexts to mark in which the database has members are DEAD or API_DOWN, its operations never end, and the
+    refusal is a risk. Otherwise nobody may accept it.
     """
 
     def refusal(database: AffectedDatabase, contexts: Sequence[str]) -> Finding:
@@ -397,7 +409,10 @@ def _check_unreachable(change: _Change, facts: MarkFacts) -> list[Finding]:
 
 
 def _check_release(facts: MarkFacts) -> list[Finding]:
-    """Return a refusal if the update of the operator would change more than the list of marked contexts."""
+    """Return a refusal if the update of the operator would change more than the list of marked contexts.
+
+    That is the case if ``facts.release_problem`` is not empty. Nobody may accept this refusal.
+    """
     if not facts.release_problem:
         return []
     return [

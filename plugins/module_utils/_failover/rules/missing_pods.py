@@ -34,8 +34,9 @@ class Survivors:
 def is_restored_by_mark(own: Survivors, coordinator: Survivors | None) -> bool:
     """Decide whether a database that cannot write will do so when the operator has created the missing Pods.
 
-    ``own`` counts the members of that database. ``coordinator`` counts the members of its coordinator, and is None if
-    the database has no coordinator.
+    ``own`` counts the members of that database, and ``coordinator`` those of its coordinator, or is None without one.
+    The result is True if the database has no quorum only because Pods are missing. If the coordinator has no quorum,
+    that must be true of the coordinator, and the database needs enough members that run or only lack a Pod.
     """
     if coordinator is None or coordinator.has_quorum:
         return own.lack_only_pods

@@ -76,6 +76,9 @@ class Orphan:
 def find_orphans(objects: Iterable[Mapping[str, Any]], clusters: Mapping[str, Cluster], context: str) -> list[Orphan]:
     """Return the orphans among the objects of one context, in the order in which they can be deleted.
 
+    An object is an orphan if its Cluster, component or member no longer exists, or the Cluster's placement no longer
+    has this context.
+
     Each object needs ``kind`` and ``metadata``, and a Service also its ``spec``. ``clusters`` has the Clusters of the
     control plane by ``namespace/name``. ``context`` is the name by which the operator knows the context. Adopted
     objects are never orphans, and neither are objects whose placement annotation does not name this context.
@@ -127,7 +130,7 @@ def _get_served(body: Mapping[str, Any]) -> str:
 
 
 def _get_workload(body: Mapping[str, Any]) -> str:
-    """Return the ``namespace/name`` of the workload that a Pod or a volume belongs to."""
+    """Return ``namespace/cluster-component``, the workload of a Pod or a volume, from the object's labels."""
     return f"{_get_cluster(body)}-{(body['metadata'].get('labels') or {}).get(COMPONENT_LABEL, '')}"
 
 
@@ -139,7 +142,12 @@ def _get_cluster(body: Mapping[str, Any]) -> str:
 
 
 def _find_reason(body: Mapping[str, Any], clusters: Mapping[str, Cluster], context: str) -> str:
-    """Return why an object is an orphan, or "" if it is not an orphan or that is uncertain."""
+    """Return why an object is an orphan, or "" if it is not an orphan or that is uncertain.
+
+    An orphan's Cluster, component or member no longer exists, or its Cluster is no longer placed in ``context``.
+    ``clusters`` is keyed by ``namespace/name``. An object is no orphan if it is adopted, if its placement annotation
+    lacks ``context``, or if it is of a shared kind that a Cluster of its namespace still needs there.
+    """
     metadata = body["metadata"]
     labels = metadata.get("labels") or {}
     namespace = metadata["namespace"]
@@ -164,14 +172,15 @@ def _find_reason(body: Mapping[str, Any], clusters: Mapping[str, Cluster], conte
 
 
 def _select_namespace(clusters: Mapping[str, Cluster], namespace: str) -> list[Cluster]:
-    """Return the Clusters that are in one namespace."""
+    """Return the Clusters that are in one namespace, from a mapping by ``namespace/name``."""
     return [cluster for key, cluster in clusters.items() if key.partition("/")[0] == namespace]
 
 
 def _find_workload_reason(workload: str, clusters: Iterable[Cluster], context: str) -> str:
     """Return why an object that is labelled only with its workload is an orphan, or "" if it is not.
 
-    The headless Service is such an object.
+    It is one unless a Cluster among ``clusters`` has this ``workload`` (``cluster-component``) and is placed in
+    ``context``. The result is "" for an empty ``workload``. The headless Service is such an object.
     """
     owners = [
         cluster for cluster in clusters if workload in [database.workload for database in cluster.components.values()]
@@ -182,7 +191,11 @@ def _find_workload_reason(workload: str, clusters: Iterable[Cluster], context: s
 
 
 def _find_component_reason(body: Mapping[str, Any], component: str, cluster: Cluster) -> str:
-    """Return why an object is an orphan if its component or its member no longer exists, and otherwise ""."""
+    """Return why an object is an orphan if its component or its member no longer exists, and otherwise "".
+
+    The member no longer exists if its ordinal is not below the component's ``replicas``. An empty ``component`` means
+    that the object belongs to the whole Cluster, and gives "".
+    """
     if not component:  # the object belongs to the whole Cluster
         return ""
     database = cluster.components.get(component)
@@ -211,7 +224,7 @@ def get_pod_name(body: Mapping[str, Any]) -> str:
 
 
 def _get_ordinal(pod: str, database: Database) -> int | None:
-    """Return the number at the end of a member's name, or None if the name has another form.
+    """Return the N of a Pod name ``<workload>-N`` of this database, or None if the name has another form.
 
     Members of instance templates have such other names.
     """

@@ -18,8 +18,8 @@ UNREACHABLE = (Health.DEAD, Health.API_DOWN)  # the operator does not start whil
 def check_other_contexts(verdicts: Mapping[str, Health], not_responding: Collection[str]) -> list[Finding]:
     """Return a risk for each context that stays unmarked and is unreachable, so the operator would not start.
 
-    ``verdicts`` has the verdict of every context that stays unmarked. ``not_responding`` names the contexts that do not
-    respond now, whatever their verdict.
+    ``verdicts`` has the verdict of every context that stays unmarked. One of them is unreachable if it is DEAD or
+    API_DOWN, or is in ``not_responding``, whatever its verdict.
     """
     return [
         Finding(

@@ -90,7 +90,9 @@ def is_rolled_out(deployment: Mapping[str, Any]) -> bool:
 def _has_leader(deployment: Mapping[str, Any], rollout: Mapping[str, Any]) -> bool:
     """Return whether a Pod with the current arguments of the Deployment holds a leader's Lease.
 
-    Only the Deployment's own containers are compared, because a service mesh may add others to the Pod.
+    Only the Deployment's own containers are compared, because a service mesh may add others to the Pod. ``rollout`` has
+    the operator's ``pods``, and the names of the Lease holders as ``leaders``. A Pod that is being deleted does not
+    count.
     """
     names = {container["name"] for container in deployment["spec"]["template"]["spec"]["containers"]}
     current_pods = [

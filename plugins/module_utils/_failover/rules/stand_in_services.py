@@ -21,7 +21,8 @@ ABSENT_CLASS = "kubeblocks.multicluster/absent"  # a load balancer class that no
 def needs_stand_ins(cluster: Mapping[str, Any] | None, component: str) -> bool:
     """Return whether each member of a component has a load balancer that exists only in its own context.
 
-    Only such a component needs stand-in Services when a context is marked.
+    Only such a component needs stand-in Services when a context is marked. This is read from the component's
+    ``services`` in the Cluster object ``cluster``, and is False for None.
     """
     components = ((cluster or {}).get("spec") or {}).get("componentSpecs") or []
     specs = [each for each in components if each["name"] == component]
@@ -67,7 +68,7 @@ def make_stand_in(database: Database, pod: str, sibling: Mapping[str, Any], port
 def make_address_status(address: str) -> dict[str, Any]:
     """Return the status of a Service whose load balancer has the given IP address or host name.
 
-    A stand-in Service gets this status with the last known address of its member.
+    That is ``{"loadBalancer": {"ingress": [{"ip": address}]}}``, with ``hostname`` in place of ``ip`` for a name.
     """
     numeric = address.replace(".", "").isdigit() or ":" in address
     return {"loadBalancer": {"ingress": [{"ip" if numeric else "hostname": address}]}}

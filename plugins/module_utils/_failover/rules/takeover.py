@@ -50,7 +50,10 @@ def find_renamed_contexts(objects: Objects) -> list[str]:
 
 
 def find_members(database: Database, objects: Objects) -> list[FoundMember]:
-    """Return the members of a database that have a Pod or a volume among the objects, sorted by name."""
+    """Return the members of a database that have a Pod or a volume among the objects, sorted by name.
+
+    Each is a pair of its Pod's name and the context in which it was found. ``objects`` is keyed by context.
+    """
     members = {
         FoundMember(get_pod_name(body), context)
         for context, bodies in objects.items()
@@ -132,7 +135,7 @@ def choose_copy(
 
     A copy is chosen if a person has accepted it. Otherwise most data planes must have it, and ``is_trusted`` must say
     that its namespace is one of those for databases, because other teams can write to their own namespaces in all data
-    planes.
+    planes. A person accepts a copy as ``takeover.copy=ID``, and the reason lists these ids.
     """
     if not copies:
         return None, "no data plane has a copy of its Cluster. Apply its manifest, then run this again"

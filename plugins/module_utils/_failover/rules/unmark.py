@@ -120,7 +120,8 @@ def get_member_state(
 
     ``member_list`` is the member list of its database, with the health of each member. ``read_traces`` is only called
     if the member is not a healthy voter. ``was_given_up`` says that a restore went on without this member, which may
-    still have its old data.
+    still have its old data. A healthy voter is ``ANSWERS``. Any other member gets its state from its Pod, its volumes
+    and whether the list still has it.
     """
     listed_member = next((member for member in member_list if member["name"] == pod), None)
     if listed_member and listed_member["voter"] and listed_member["healthy"]:
@@ -134,7 +135,11 @@ def get_member_state(
 def _get_state_from_traces(traces: MemberTraces, *, by_quorum: bool, is_listed: bool) -> ReturnState:
     """Return the state of a member that is not a healthy voter, from its Pod, its volumes and the member list.
 
-    ``by_quorum`` says whether the member list is reliable, and ``is_listed`` whether the member is in that list.
+    ``by_quorum`` says whether the member list is reliable, and ``is_listed`` whether the member is in that list. The
+    first of these states that fits is returned. ``NEVER_MADE``: nothing exists or is expected to. ``FORMER``: its
+    Cluster was created again. ``UNLISTED``: the quorum does not list it, and it has bound volumes but no live Pod.
+    ``REMOVED``: the quorum has dropped it. ``LISTED``: it has bound volumes but no live Pod. ``EMPTY``: it has neither,
+    or its etcd has lost its data. Otherwise the state is ``UNKNOWN``.
     """
     was_never_listed = traces.is_former or not traces.was_recorded or (by_quorum and not is_listed)
     if was_never_listed and not traces.pod and not any(traces.claims):
@@ -188,10 +193,12 @@ def check_unmark(
 ) -> list[Finding]:
     """Return all refusals to remove the marks of returned contexts, or an empty list if there are none.
 
-    The refusals are sorted by check, and then in the order of ``returning``. ``orphan_action`` is one of
-    ``ORPHAN_ACTIONS``, and ``delete_claims`` names the PersistentVolumeClaims that may be deleted, as
-    ``namespace/name``. ``other_verdicts`` has the verdicts of the other unmarked contexts, and ``not_responding`` names
-    the contexts that do not respond now, whatever their verdict.
+    Each context must be ALIVE for long enough, be the recorded cluster, accept the operator's credential, and have
+    healthy members. No other unmarked context may be unreachable: ``other_verdicts`` has their verdicts, and
+    ``not_responding`` names those that do not respond now. The refusals include risks, and are sorted by check.
+
+    ``orphan_action`` is ``report``, which refuses any orphan, ``adopt`` or ``delete``. ``delete_claims`` names the
+    PersistentVolumeClaims that may be deleted, as ``namespace/name``.
     """
     findings: list[Finding] = check_other_contexts(other_verdicts or {}, not_responding) if returning else []
     for check in (_check_verdict, _check_identity, _check_credential):
@@ -361,7 +368,8 @@ def remove_kind(claim: str) -> str:
 def _check_members(context: str, returning: ReturningContext) -> list[Finding]:
     """Return a refusal for each member of the context that is not a healthy voter.
 
-    Members with empty disks are left to ``_check_empty_disks``.
+    Members with empty disks are left out, because ``_check_empty_disks`` refuses them. The refusal is a risk for a
+    member that only lacks its Pod, was never made or is behind. Nobody may accept the others.
     """
     findings = []
     for member in returning.members:

@@ -50,7 +50,10 @@ def describe_time(seconds: float) -> str:
 
 
 def get_number(name: str) -> int:
-    """Return the number of the WAL segment with this file name. The timeline in the name is ignored."""
+    """Return the number of the WAL segment with this file name, counted from the start of the WAL.
+
+    The timeline in the name is ignored. For example, ``000000070000000100000002`` has the number 258.
+    """
     return int(name[8:16], 16) * 256 + int(name[16:], 16)
 
 
@@ -82,16 +85,20 @@ class Copy(NamedTuple):
 
 
 def make_copy_path(name: str, written: int, digest: str, member: str) -> str:
-    """Return the path in the archive under which a member stores its copy of a WAL file.
+    """Return the path in the archive of a member's copy of a WAL file: ``wal/NAME/TIME_DIGEST_MEMBER.gz``.
 
-    The path names the member and the checksum for two reasons. rclone deletes an object to which two members upload at
-    once. And where a timeline ends, the members have different contents under one file name.
+    ``written`` is when the file was last written, in seconds since the epoch, and ``digest`` is the SHA-256 of its
+    content. Each copy has its own path, because rclone deletes an object to which two members upload at once, and
+    because the members have different contents under one file name where a timeline ends.
     """
     return f"wal/{name}/{format_time(written)}_{digest}_{member}.gz"
 
 
 def make_tar_path(began: int, member: str) -> str:
-    """Return the path in the archive of the base backup that this member began at this time."""
+    """Return the path in the archive of a member's base backup, such as ``base/20260131T120000Z_MEMBER.tar.gz``.
+
+    ``began`` is when the backup began, in seconds since the epoch.
+    """
     return f"base/{format_time(began)}_{member}.tar.gz"
 
 
@@ -178,11 +185,11 @@ class Archive:
         self._lacks_history = max(timelines, default=1) > self.timeline
 
     def select_before_loss(self, target: float) -> dict[str, int]:
-        """Return the objects from before a member went on alone, if a restore to the time ``target`` needs them.
+        """Return the objects from before a member went on alone, if a restore to ``target`` needs them, or else none.
 
-        That is the case if the two other members were given up after ``target``, and had archived WAL that the last
-        member lacked. The result is the part of ``objects`` without the timeline of that last member and all later
-        timelines. Otherwise the result is empty.
+        They are needed if the two other members were given up after the time ``target``, and had archived WAL that the
+        last member lacked. The result maps paths to times as ``objects`` does, but lacks the WAL files and completion
+        markers of that member's timeline and of all later timelines.
         """
         successors = [*(each.timeline for each in self.forks[1:]), self.timeline]
         for fork, timeline in zip(self.forks, successors, strict=False):
@@ -283,11 +290,11 @@ class Archive:
         return min(now, self.objects.get(new.mark, 0))
 
     def select_expired(self, now: float, days: float) -> tuple[list[str], list[str]]:
-        """Return the paths that may be deleted: the markers of expired base backups, and then the other files.
+        """Return two lists of paths to delete: the markers of expired base backups, and the tar and WAL files.
 
-        The caller must delete the completion markers first. The other files are tar files and WAL segments. Each second
-        of the last ``days`` stays reachable, and 0 days keeps all that can be restored. A tar file without a marker
-        expires after one day.
+        The latest base backup that is at least ``days`` old at the time ``now`` is kept, and the backups and WAL
+        segments before it expire. With 0 days, none of them expires. A tar file without a marker always expires after
+        one day. The caller must delete the completion markers first.
         """
         earlier = [each for each in self.bases if days and each.ended <= now - days * DAY]
         expired = [each for each in self._marked if earlier and _is_replaced(each, earlier[-1])]
@@ -309,7 +316,10 @@ def _get_writer(path: str) -> int:
 
 
 def _is_replaced(base: Base, later: Base) -> bool:
-    """Check that a base backup ends before a later one by time and in the WAL, because a clock may be wrong."""
+    """Check whether ``base`` has ended at an earlier time than ``later``, and at no higher LSN.
+
+    The time alone is not enough, because a clock may be wrong.
+    """
     return base.ended < later.ended and base.end.lsn <= later.end.lsn
 
 
@@ -343,8 +353,9 @@ def choose_archive(folders: Sequence[str]) -> str:
 def choose_source(folder: str, archive: Archive, target: float | None, version: int) -> Source:
     """Choose the base backup and the WAL with which this archive is restored to the time ``target``.
 
-    A ``target`` of None means the end of the archive. ``version`` is the major version of PostgreSQL that will run the
-    data. Raises UnreachableError if no backup reaches the target, or if the backup is of another major version.
+    ``folder`` is where ``archive`` is in the bucket, and is only copied into the result. A ``target`` of None means the
+    end of the archive. ``version`` is the major version of PostgreSQL that will run the data. Raises UnreachableError
+    if no backup reaches the target, or if the backup is of another major version.
     """
     if base := archive.choose_base(target):
         if base.version != version:

@@ -72,7 +72,7 @@ def _check_key(store: Store, paths: Sequence[str]) -> None:
 
 
 def try_store() -> dict[str, Any]:
-    """Check that a member could write, read and delete in the store, and that its key fits the archive.
+    """Check that the encryption key fits the archive, and write, read and delete a test object in the store.
 
     Returns an empty dictionary, or raises StoreError.
     """
@@ -89,7 +89,10 @@ def try_store() -> dict[str, Any]:
 
 
 def list_archives(folder: str) -> dict[str, Any]:
-    """Return as ``archives`` the folders of those archives in this folder that have a base backup."""
+    """Return as ``archives`` the folders of those archives in this folder that have a base backup.
+
+    ``folder`` is a path in the bucket with a subfolder for each archive. The result lists whole paths in the bucket.
+    """
     archives = [Store(each, 30) for each in Store(folder, 30).list_folders()]
     return {"archives": [each.folder for each in archives if list_bases([*each.list_objects("done/")])]}
 
@@ -160,7 +163,11 @@ COMMANDS: list[Callable[..., dict[str, Any]]] = [take, survey, prove, try_store,
 
 
 def _answer(name: str) -> dict[str, Any]:
-    """Run the named command with the arguments from standard input, and return its result or its ``error``."""
+    """Run the command of this module that has this name, such as ``plan``, and return its result.
+
+    Its arguments are a JSON list in one line of standard input. An expected failure is returned as
+    ``{"error": MESSAGE}``.
+    """
     try:
         return {each.__name__: each for each in COMMANDS}[name](*json.loads(sys.stdin.readline()))
     except (RecoveryError, ServerError, StoreError, UnreachableError, OSError) as problem:

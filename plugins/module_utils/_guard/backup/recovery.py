@@ -86,7 +86,10 @@ class Recovered(NamedTuple):
 
 
 def _run(*command: str | Path, database: str = "postgres") -> str:
-    """Run a program of PostgreSQL as the superuser and return its output, or raise RecoveryError if it fails."""
+    """Run a program of PostgreSQL as the superuser and return its output, or raise RecoveryError if it fails.
+
+    ``command`` is the program and its arguments. ``database`` is the SQL database to which it connects by default.
+    """
     options = "-c default_transaction_read_only=off -c statement_timeout=0 -c search_path=pg_catalog"
     variables = {**os.environ, "PGUSER": "postgres", "PGDATABASE": database, "PGOPTIONS": options, "LC_ALL": "C"}
     done = subprocess.run(command, env=variables, capture_output=True, text=True, errors="replace", check=False)
@@ -126,9 +129,10 @@ def _unpack(store: Store, path: str) -> None:
 
 
 def _configure(folder: Path, timeline: int, stop: int | None) -> None:
-    """Write the configuration of the recovering server into this folder, and request an archive recovery.
+    """Write the files ``conf`` and ``hba`` of the recovering server into ``folder``, and create ``recovery.signal``.
 
-    ``stop`` is the LSN before which all WAL records are replayed, or None for the end of the WAL.
+    The server will recover up to ``timeline``, and only listen on a socket in ``folder``. ``stop`` is the LSN before
+    which all WAL records are replayed, or None for the end of the WAL.
     """
     parameters = {
         **_PARAMETERS,
@@ -156,9 +160,10 @@ def _explain(log: str) -> str:
 def _run_server(folder: Path) -> Iterator[None]:
     """Start PostgreSQL on the restored data, run the block when it has recovered, and stop the server again.
 
-    This server ignores what ALTER SYSTEM has set. After a success, those settings are written back, without the
-    settings for replication, archiving, recovery and read-only transactions. Raises RecoveryError if the server ends
-    before it has recovered, or does not stop cleanly.
+    ``folder`` has the configuration that ``_configure`` has written, and gets the server's socket and log. This server
+    ignores what ALTER SYSTEM has set. After a success, those settings are written back, without the settings for
+    replication, archiving, recovery and read-only transactions. Raises RecoveryError if the server ends before it has
+    recovered, or does not stop cleanly.
     """
     automatic = FILES / "postgresql.auto.conf"
     log = folder / "log"
@@ -196,10 +201,10 @@ def _unpack_any(store: Store, bases: Sequence[Base]) -> Base:
 
 
 def _find_stop(source: Source, archive: Archive, base: Base) -> int | None:
-    """Return the LSN before which all WAL records are to be replayed, or None for the end of the WAL.
+    """Return the LSN before which a restore to the time ``source.target`` stops, or None if it replays all WAL.
 
-    The search for that LSN deletes the data in the volume. The search only runs for a restore that stops at a time.
-    Raises RecoveryError if that time cannot be reached, and StoreError.
+    If the restore does not replay all WAL, this deletes the data in the volume, and downloads the WAL after ``base``
+    there to search it. Raises RecoveryError if that time cannot be reached, and StoreError.
     """
     if source.is_to_last or source.target is None:
         return None
@@ -277,7 +282,8 @@ def check_data(socket: Path) -> None:
 def _prepare_roles(socket: Path) -> None:
     """Remove the restored passwords of postgres, the pooler and the exporter, and make sure postgres can write.
 
-    ``site`` sets the passwords of the new Secret later. Patroni must write, also if a person had stopped all writes.
+    ``socket`` is the folder with the restored server's socket. ``site`` sets the passwords of the new Secret later.
+    Patroni must write, also if a person had stopped all writes.
     """
     if _query(socket, "SELECT 1 FROM pg_db_role_setting WHERE setconfig::text LIKE '%default_transaction_read_only%'"):
         _query(socket, "ALTER ROLE postgres IN DATABASE postgres SET default_transaction_read_only = off")
@@ -287,7 +293,11 @@ def _prepare_roles(socket: Path) -> None:
 
 
 def _read_state() -> tuple[dict[str, Any], dict[str, Any]]:
-    """Return the request for a restore, and the earlier result of the same attempt, which is empty if none."""
+    """Return the playbook's request for a restore, and the saved result of the same attempt, or ``{}`` for that.
+
+    The request has ``source``, ``accepted`` and ``attempt``. The result has ``error`` after a failure, and otherwise
+    ``last_commit``, ``databases`` and ``count``.
+    """
     request = json.loads(RESTORE_SOURCE.read_text())
     result = json.loads(RESTORE_RESULT.read_text()) if RESTORE_RESULT.exists() else {}
     return request, result if result.get("attempt") == request["attempt"] else {}

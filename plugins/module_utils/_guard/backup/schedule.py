@@ -66,7 +66,8 @@ def survey(store: Store) -> Archive:
 def _read_copy(store: Store, messages: IO[bytes]) -> Iterator[bytes]:
     """Run pg_basebackup and yield its compressed tar output, and raise ServerError at the end if it failed.
 
-    Meanwhile, this renews the object in the store that tells the other members that a backup is running.
+    ``messages`` is an open file that gets the error output of pg_basebackup. Meanwhile, this renews the object in the
+    store that tells the other members that a backup is running.
     """
     options = ["--verbose", "--checkpoint=fast", "--format=tar", "--pgdata=-", "--wal-method=fetch", "--compress=1"]
     command = ["pg_basebackup", "--username=postgres", *options]
@@ -84,7 +85,10 @@ def _read_copy(store: Store, messages: IO[bytes]) -> Iterator[bytes]:
 
 
 def _upload_base(store: Store) -> Base:
-    """Upload a base backup of this member without its completion marker, and return its description."""
+    """Make a checkpoint, stream a base backup of this member into the store, and return its description.
+
+    The backup does not count until the caller has written its completion marker.
+    """
     began = int(time.time())
     with closing(Session()) as own, tempfile.TemporaryFile() as messages:
         # Without this, the backup of a quiet standby could end long before the standby's WAL does, and before a hole.
@@ -134,10 +138,10 @@ def take(store: Store) -> tuple[Base, int]:
 
 
 def find_turn(own: State, others: Sequence[State]) -> int | None:
-    """Return how many members may try to take a due base backup before this member does.
+    """Return this member's place in the order in which the members try to take a due base backup, from 0 to 2.
 
-    The standbys come first, in the order of their names, and the primary is the last. Returns None if this member must
-    take no backup, because it may not have the latest WAL.
+    The standbys come first, in the order of their names, and the primary always gets 2. Returns None if there is no
+    elected primary, or if this member is neither that primary nor a standby that has voted for its timeline.
     """
     primary = next((each for each in [own, *others] if election.is_winner(each)), None)
     if primary is None:

@@ -63,9 +63,11 @@ def _find_first_commit(source: Source, archive: Archive, fork: Position) -> Comm
 
 
 def _require_clocks_in_order(source: Source, archive: Archive, later: Commit, limit: str) -> None:
-    """Raise UnreachableError if the next primary has a commit up to the time ``limit``, after the commit ``later``.
+    """Raise UnreachableError if the first commit after the next failover has a time no later than ``limit``.
 
-    ``later`` is the first commit after the limit. Nobody can tell which of the two primaries' clocks was right.
+    ``limit`` is the time to restore, in the format of ``Commit.time``. ``later`` is the first commit after that time,
+    and only failovers after it count. Nobody could tell which of the two primaries' clocks was right. The check
+    downloads segments into ``pg_wal``.
     """
     for fork in (each for each in archive.forks if each.lsn > later.lsn):
         first = _find_first_commit(source, archive, fork)
@@ -79,10 +81,11 @@ def _require_clocks_in_order(source: Source, archive: Archive, later: Commit, li
 
 
 def _require_steady_clock(timeline: int, commits: Sequence[Commit], later: Commit, limit: str) -> None:
-    """Raise UnreachableError if a commit up to the time ``limit`` follows the much later commit ``later``.
+    """Raise UnreachableError if the clock has gone back across the time ``limit`` within these commits.
 
-    ``later`` is the first commit after the limit. Commits whose times are less than five seconds out of order are
-    accepted. ``limit`` is a text in the format of ``Commit.time``.
+    ``later`` is the first commit after ``limit``, which is a text in the format of ``Commit.time``. The clock has gone
+    back if a commit that follows ``later`` in the WAL has a time up to ``limit``, and at least five seconds before that
+    of ``later``.
     """
     moment = datetime.fromisoformat(later.time) - timedelta(seconds=_DISORDER_SECONDS)
     latest = min(limit, moment.strftime(wal_files.TIME_FORMAT))
@@ -111,6 +114,7 @@ def _find_segment_at(archive: Archive, commit: Commit) -> int:
 def find_stop_point(source: Source, archive: Archive, base: Base, target: float) -> int:
     """Return the LSN before which a restore to the time ``target`` must replay all WAL records.
 
+    That is just past the start of the last commit up to that time, or the end of ``base`` if there is no such commit.
     ``target`` is in seconds since the epoch. The search downloads segments into the folder ``pg_wal``, which must be
     empty. Raises StoreError and WalError. Raises UnreachableError if no later commit shows that the archive has all
     earlier commits, or if the times of the commits go back across the target.

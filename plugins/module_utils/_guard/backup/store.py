@@ -66,7 +66,10 @@ def decompress(chunks: Iterable[bytes]) -> Iterator[bytes]:
 
 
 def _make_variables(settings: Mapping[str, Any]) -> dict[str, str]:
-    """Return the environment variables that define rclone's remote ``store:``, which is the encrypted bucket."""
+    """Return the environment variables that define rclone's remote ``store:``, which is the encrypted bucket.
+
+    ``settings`` is the result of ``read_settings``. The obscured key and the CA are kept in temporary files for this.
+    """
     style = settings["addressing_style"] or ("path" if settings["endpoint_url"] else "virtual")
     values = {
         "s3_type": "s3",
@@ -88,7 +91,10 @@ def _make_variables(settings: Mapping[str, Any]) -> dict[str, str]:
 
 
 def _keep(text: str, convert: Callable[[str], str]) -> Path:
-    """Return the path of a temporary file with ``convert(text)``, which is only made once in each container."""
+    """Write ``convert(text)`` to a temporary file that is named by the hash of ``text``, and return its path.
+
+    If that file exists already, ``convert`` is not called.
+    """
     path = TEMPORARY / f"store-{hashlib.sha256(text.encode()).hexdigest()}"
     if not path.exists():
         own = path.with_suffix(f".{os.getpid()}")
@@ -143,10 +149,10 @@ class Store:
         return self._make_archive(self.list_objects())
 
     def go_back(self, archive: Archive, target: float | None) -> Archive:
-        """Return the part of the archive that has the commits up to the time ``target``.
+        """Return the archive from which to restore to the time ``target``, which as a rule is ``archive`` itself.
 
-        That is the same archive, unless a member went on alone after that time and lacked archived WAL: see
-        ``Archive.select_before_loss``. A ``target`` of None means the end of the archive.
+        If a member went on alone after that time and lacked archived WAL, the result is the archive as it was before
+        that member's timeline. A ``target`` of None means the end of the archive.
         """
         while target is not None and (objects := archive.select_before_loss(target)):
             archive = self._make_archive(objects)
@@ -155,7 +161,8 @@ class Store:
     def _make_archive(self, objects: Mapping[str, int]) -> Archive:
         """Download the latest history file among these objects, and return the archive that they form.
 
-        Without a history file, nothing is downloaded, and the archive is on the timeline 1.
+        ``objects`` maps each path to the time at which it was stored. Without a history file, nothing is downloaded,
+        and the archive is on the timeline 1.
         """
         history = find_latest_history([*objects])[1]
         return Archive(objects, b"".join(decompress(self.download(history.path))).decode() if history else "")

@@ -76,10 +76,12 @@ def _note(path: Path, text: str) -> None:
 def push(path: Path) -> int:
     """Archive one WAL file in the store, and return the exit code for PostgreSQL's archive_command.
 
-    A standby first gives the primary eight seconds to upload the file. The code is 0 after a success, 1 if PostgreSQL
-    should try again, and ``FATAL`` if the server is stopping. If the waiting WAL fills more than a quarter of the
-    volume, the file is given up and the code is 0, which leaves a hole in the archive. Files such as ``.partial`` and
-    ``.backup`` are not uploaded, and get the code 0. The outcome of an upload is noted for ``status``.
+    The code is 0 after a success, 1 if PostgreSQL should try again, and ``FATAL`` if the server is stopping. If the
+    waiting WAL fills more than a quarter of the volume, the file is given up and the code is 0, which leaves a hole in
+    the archive.
+
+    A standby first gives the primary eight seconds to upload the file. Files such as ``.partial`` and ``.backup`` are
+    not uploaded, and get the code 0. The outcome of an upload is noted for ``status``.
     """
     if not WAL_NAME.fullmatch(path.name):
         return 0  # no restore reads the files .partial and .backup
@@ -106,7 +108,10 @@ def push(path: Path) -> int:
 
 
 def _download_copy(folder: str, copy: Copy) -> bytes:
-    """Download and decompress one copy of a WAL file, and raise StoreError if its checksum is wrong."""
+    """Download and decompress one copy of a WAL file, and raise StoreError if its checksum is wrong.
+
+    ``folder`` is the path of the archive in the bucket.
+    """
     content = b"".join(decompress(Store(folder, _SECONDS).download(copy.path)))
     if hashlib.sha256(content).hexdigest() != copy.digest:
         raise StoreError("a file is damaged (it has another checksum)")

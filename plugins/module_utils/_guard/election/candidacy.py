@@ -29,8 +29,11 @@ _logger = logging.getLogger(__name__)
 def choose_delay(own: State, others: Sequence[State], holder: str) -> float | None:
     """Return for how many seconds the present situation must last before this member takes the leader key.
 
-    Returns None if the member has no reason or no right to take the key. ``others`` are the states of the guards that
-    answer. ``holder`` is the member that has the key, or an empty string.
+    ``others`` are the states of the guards that answer, and ``holder`` is the member with the key, or "". Only a
+    standby that has a vote and lacks the key gets a delay. That is 0 if it may go on alone, or if it and a voter have
+    both lost the holder. It is 6 if there is a voter, but no holder and no primary, and 10 if there is a holder, but
+    neither this member nor a voter has a primary. Against a holder, a voter with more WAL gets 1.5 seconds to be first.
+    In all other cases the result is None.
     """
     if own.role not in STANDBYS or own.vote is None or holder == own.name:
         return None
@@ -75,9 +78,10 @@ class Candidacy:
         self._content = time.monotonic()  # when there was last no reason to act
 
     def seek_election(self) -> None:
-        """Take the leader key if that is due, or try to be elected with it.
+        """Take the leader key if the primary has been missing for long enough, and hold an election with that key.
 
-        Call this several times in a second. It does not read the keys from the coordinator in each call.
+        A standby that has the key holds the election when Patroni asks for the promotion, or else after two seconds.
+        Call this several times in a second: most calls do nothing, and do not even read the keys from the coordinator.
         """
         is_asked = self._is_asked()
         own = self._member.describe()
@@ -127,13 +131,20 @@ class Candidacy:
         self._try_election(hook_deadline=time.monotonic() + _HOOK_SECONDS)
 
     def _set_failover_seconds(self, seconds: object) -> None:
-        """Adopt the failover time from Patroni's dynamic configuration, if it is a positive integer."""
+        """Set the member's ``failover_seconds`` to this setting of Patroni, if it is a positive integer.
+
+        That is the time without a response after which the member gives up its primary.
+        """
         if isinstance(seconds, int) and 0 < seconds != self._member.failover_seconds:
             _logger.info("replacing a primary after %d s without a response", seconds)
             self._member.failover_seconds = seconds
 
     def _choose_delay(self) -> float | None:
-        """Return after how many seconds this member takes the key or stands with it, or None if it does neither."""
+        """Return after how many seconds this member takes the key or stands with it, or None if it does neither.
+
+        A standby that has the leader key gets two seconds, in which Patroni can ask for the election. A member without
+        the key gets the result of ``choose_delay``, which as a rule is None while a primary works.
+        """
         own = self._member.describe()
         if self._keys.holder == own.name:
             return _HOOK_SECONDS if own.role in STANDBYS else None

@@ -95,7 +95,8 @@ def make_first_vote(own: State, others: Sequence[State]) -> Vote | None:
 def may_create(own: State) -> bool:
     """Decide whether this member may create the database, with initdb or by a restore.
 
-    Only the first member of a new database may, so that there cannot be two databases.
+    Only the member whose name ends in ``-0`` may, and only while it has the first vote of a new database, which is for
+    nobody and has the number 0. So there cannot be two databases.
     """
     return own.name.endswith("-0") and own.vote == Vote(is_new=True)
 
@@ -145,7 +146,8 @@ def _is_against(voter: State, vote: Vote) -> bool:
 def grant_vote(own: State, number: int, candidate: str) -> Vote | None:
     """Return this member's vote for a candidate that asks for the timeline ``number``, or None if it refuses.
 
-    A member gives only one vote for each timeline, and none for a lower timeline than that of its last vote.
+    The member refuses if it cannot vote, as a primary cannot, if it has voted for a higher timeline, or if it has given
+    its vote for this timeline to another. The same request again is granted. The vote is not saved here.
     """
     if own.vote is None or not can_vote(own) or _is_against(own, Vote(number, candidate)):
         return None
@@ -168,8 +170,9 @@ def is_winner(state: State) -> bool:
 def follow(own: State, primary: State) -> Vote | None:
     """Return the vote with which this member follows this primary, or None if it must not follow.
 
-    The vote allows the member to be copied from the primary, or rewound to it. A member only follows an elected primary
-    whose timeline is not below the member's last vote.
+    The vote names the primary and its timeline, and allows the member to be copied from it, or rewound to it. A member
+    only follows if it has a vote and is no primary itself, and only an elected primary whose timeline is not below that
+    vote.
     """
     if own.vote is None or own.role == PRIMARY or not is_winner(primary) or primary.number < own.number:
         return None
@@ -211,7 +214,8 @@ def choose_lone_number(*known: int) -> int:
 def make_lone_vote(own: State, used: int) -> Vote:
     """Return the vote with which a member is promoted without a second member. Commits that it lacks are lost.
 
-    ``used`` is the highest timeline with which any member has gone on alone before.
+    The vote is for the member itself, and for a timeline 100 above both its own and ``used``, which is the highest
+    timeline with which any member has gone on alone before.
     """
     return Vote(choose_lone_number(own.number, own.position.timeline, used), own.name, is_alone=True)
 

@@ -52,7 +52,11 @@ class ProgressMeter:
         self._waiting = 0.0
 
     def add(self, now: float, sample: WalSample) -> None:
-        """Take the server's next sample of its WAL, and decide again whether its commits are being confirmed."""
+        """Record a sample of the primary's WAL that was taken at ``now``, and decide again if commits are confirmed.
+
+        They count as confirmed unless the disk or the replicas have held them up for ``CONFIRM_SECONDS``. ``measure``
+        returns the outcome.
+        """
         if sample.flushed > self._last.flushed:
             self._flushed = now
             self._pending.append((now, sample.flushed))
@@ -117,8 +121,8 @@ def is_given_up(contact: Contact, failover_seconds: float) -> bool:
 def has_primary(contact: Contact, failover_seconds: float) -> bool:
     """Decide whether the member that a replica has voted for works as the primary.
 
-    A standby also sends WAL, so what that member's guard says comes first. The stream only decides if the guard has not
-    answered.
+    It does not if the replica has given it up. Otherwise its guard must say that it is the elected primary, because a
+    standby also sends WAL. If that guard has not answered, it is enough that the replica streams.
     """
     if is_given_up(contact, failover_seconds):
         return False
@@ -213,10 +217,11 @@ def list_routes(own: State, others: Sequence[State], *, is_cut_off: bool) -> lis
 def may_copy_again(own: State, primary: State, others: Sequence[State]) -> bool:
     """Decide whether a replica should replace its data, because its primary no longer has the WAL that it needs.
 
-    The primary has all commits. But one of the replicas has the second copy of the commits, so the replicas are copied
-    one after the other, and the replica with more WAL keeps its data until the other has new data. ``own`` must have
-    the true end of its WAL. A warm standby reports a lower position until it has read that end too, so the first
-    replica to ask may have to ask again.
+    That is so if its position is before ``primary.oldest_lsn``, unless the other replica is being copied, or has less
+    WAL and does not stream either. So the second copy of the commits is kept for as long as possible.
+
+    ``own`` must have the true end of its WAL. A warm standby reports a lower position until it has read that end too,
+    so the first replica to ask may have to ask again.
     """
     if own.position.lsn >= primary.oldest_lsn:
         return False

@@ -98,9 +98,9 @@ class Etcd:
     def _call(self, method: str, request: Mapping[str, Any]) -> Any:
         """Call a method of etcd at one etcd member after the other, and return the first successful answer.
 
-        The etcd member in this cluster is asked first. No etcd member is asked in a cluster whose guard does not
-        answer. The answer is decoded from JSON. Raises ConnectionError with the problem of each etcd member if none
-        succeeds.
+        ``method`` is the path after ``/v3/``, such as ``kv/txn``, and ``request`` is sent as JSON. The etcd member in
+        this cluster is asked first. No etcd member is asked in a cluster whose guard does not answer. The answer is
+        decoded from JSON. Raises ConnectionError with the problem of each etcd member if none succeeds.
         """
         problems = []
         for host, neighbour in list_etcd_hosts().items():
@@ -116,8 +116,9 @@ class Etcd:
     def _call_host(self, host: str, method: str, request: Mapping[str, Any]) -> Any:
         """Call a method at one etcd member, and return its decoded JSON answer.
 
-        The call is repeated once after an election in etcd, and once after a new login, whose token is kept. Raises
-        OSError unless the last status is 200.
+        ``host`` is ``HOST:PORT``, and ``method`` is the path after ``/v3/``, such as ``kv/txn``. The call is repeated
+        once after an election in etcd, and once after a new login, whose token is kept. Raises OSError unless the last
+        status is 200.
         """
         status, answer = send(host, f"/v3/{method}", request, self._token, 3.0)
         # etcd answers this if it has just elected a new leader. The next member may be the old one, which is lost.

@@ -190,7 +190,13 @@ class Member:
                 self._follow(own, primary, vote, may_help=may_help)
 
     def _lead(self, own: State, vote: Vote, others: list[State]) -> None:
-        """Take the next step of a primary: step down, finish a new database, update its vote, or do repairs."""
+        """Take the next step of a primary: step down, finish a new database, update its vote, or do repairs.
+
+        The primary stops if it was not elected, or if one of ``others`` has a higher vote. A new database gets its
+        passwords for replication, and then the primary's vote. ``vote``, the present one, loses ``is_alone`` when
+        another member follows. Otherwise, every two seconds, this notes the oldest WAL, and repairs partial segments,
+        lost slots and the login of postgres.
+        """
         if election.must_step_down(own, others):
             _logger.warning("stopping the primary of timeline %d: there is a newer vote", own.position.timeline)
             self.server.stop_as_standby()
@@ -210,9 +216,10 @@ class Member:
     def _follow(self, own: State, primary: State, vote: Vote, *, may_help: bool) -> None:
         """Vote for the elected primary, and give PostgreSQL the passwords to copy and to stream when that is safe.
 
-        The password for copies is deleted while the primary's disk hangs, or while a rewind is put off. On a standby
-        that does not stream, sessions that hold up the replay are ended. With ``may_help``, a standby that is blocked
-        is also restarted or copied again.
+        ``vote`` is the vote for ``primary``, which is saved. Streaming is safe if this member's WAL is a part of the
+        primary's history. The password for copies is deleted while the primary's disk hangs, or while a rewind is put
+        off. On a standby that does not stream, sessions that hold up the replay are ended. With ``may_help``, a standby
+        that is blocked is also restarted or copied again.
         """
         self._cast(vote)
         if self._is_rewind_put_off or not health.is_source(primary):
@@ -256,7 +263,11 @@ class Member:
 
     @staticmethod
     def _waits_for_wal(needed: Position) -> bool:
-        """Check whether a starting server may lack WAL up to this position, and so cannot get there by itself."""
+        """Check whether a starting server may still need WAL from a primary to reach the position ``needed``.
+
+        That is so if ``pg_wal`` has no whole WAL record at or after that position. The timeline 0 means that nothing is
+        needed.
+        """
         return bool(needed.timeline) and not wal_files.has_record_after(needed)
 
     def _help_to_stream(self, own: State, primary: State) -> None:
@@ -333,8 +344,8 @@ class Member:
         """Cast this member's vote for itself, stop streaming, and return it as a candidate with its final position.
 
         Returns None, and changes nothing, if the member is no standby or has no vote yet. Also returns None, but with
-        the vote cast, if its final position is not certain yet, or if it must first be restarted: see
-        ``_make_candidate``.
+        the vote cast, if its final position is not certain yet, or if it is restarted because it has heard of a
+        timeline that it has not reached.
         """
         with self._decide() as own:
             if own.role not in STANDBYS or own.vote is None:
@@ -380,7 +391,7 @@ class Member:
 
         ``number`` is the timeline of the vote that a person has seen. Returns False if that is no longer the present
         vote, or if the server is neither a primary nor a standby. ``used`` is the highest timeline with which any
-        member has gone on alone: see ``choose_lone_number``.
+        member has gone on alone. The new vote is at least 100 above that. The promotion does not begin here.
         """
         with self._decide() as own:
             if own.number != number or own.role not in (PRIMARY, *STANDBYS):

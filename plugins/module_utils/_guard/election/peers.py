@@ -36,7 +36,7 @@ _addresses: dict[str, str] = {}
 
 
 def _list_signatures(parts: Sequence[bytes]) -> list[str]:
-    """Return the HMAC of these parts for each password of the guards, that of the present password first."""
+    """Return the HMAC of these parts in hexadecimal digits for each password of the guards, the present one first."""
     return [hmac.new(each.encode(), b"\n".join(parts), "sha256").hexdigest() for each in list_passwords("guard")]
 
 

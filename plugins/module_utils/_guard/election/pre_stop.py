@@ -100,7 +100,8 @@ class Departure:
     def take_step(self) -> str:
         """Ask all guards, take one step towards this member's stop, and return why the member may stop now.
 
-        Returns "" if the member must wait.
+        Returns "" if the member must wait. A step announces the stop, withdraws that announcement, or asks for a
+        switchover. The member may stop if the others can do without it, or if it has been of no use for a while.
         """
         own = ask_own_guard()[0]
         others = ask_others()
@@ -111,7 +112,11 @@ class Departure:
         return self._follow_rules(own, others) if own else ""
 
     def _follow_rules(self, own: State, others: list[State]) -> str:
-        """Carry out the step that turns.py chooses, and return the reason if the member may stop, or else ""."""
+        """Take this member's next step towards its stop, and return the reason if it may stop now, or else "".
+
+        As ``choose_step`` says, this creates or deletes the file that announces the stop, or lets a primary ask for a
+        switchover, at most every 20 seconds. A primary that cannot ask now withdraws its announcement.
+        """
         step = turns.choose_step(own, others)
         if step is Step.WITHDRAW:
             LEAVING.unlink(missing_ok=True)

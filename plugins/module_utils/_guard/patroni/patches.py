@@ -24,7 +24,10 @@ class EtcdLoginError(Exception):
 
 
 def _get_function(owner: Any, name: str, *parameters: str) -> Any:
-    """Return a function of Patroni, or end the program if it is missing or begins with other parameters."""
+    """Return the function ``name`` of ``owner``, a class or module of Patroni, after checking its signature.
+
+    Raises SystemExit if the function is missing, or if the names of its first parameters are not ``parameters``.
+    """
     function = getattr(owner, name, None)
     if not callable(function) or [*inspect.signature(function).parameters][: len(parameters)] != [*parameters]:
         raise SystemExit(
@@ -126,7 +129,8 @@ def try_etcd_passwords(list_passwords: Callable[[], Sequence[str]]) -> None:
 def return_to_etcd_member(host: str, is_healthy: Callable[[str], bool]) -> None:
     """Make Patroni return to the etcd member at ``host``, in its own cluster, whenever that member is healthy.
 
-    After one error, Patroni would stay with another etcd member. If that member is lost together with the primary, the
+    ``host`` is ``HOST:PORT``. ``is_healthy`` is called with it in each loop in which Patroni uses another member. After
+    one error, Patroni would stay with another etcd member. If that member is lost together with the primary, the
     failover takes seconds longer.
     """
     from patroni.dcs.etcd3 import Etcd3, PatroniEtcd3Client

@@ -93,7 +93,7 @@ def reinitialize() -> None:
 def switch_over(primary: str, seconds: float) -> None:
     """Ask Patroni to move the primary to a replica of its choice, and wait up to ``seconds`` for its answer.
 
-    A refusal is not noticed. Raises OSError.
+    ``primary`` is the name of the present primary, and not of the next one. A refusal is not noticed. Raises OSError.
     """
     send(_API, "/switchover", {"leader": primary}, make_authorization(), seconds)
 

@@ -51,11 +51,12 @@ _TIMEOUTS = ("keepalives_idle=3", "keepalives_interval=1", "keepalives_count=3",
 
 
 def order_etcd_hosts(failed_host: str = "") -> str:
-    """Return a value for the variable ``PATRONI_ETCD3_HOSTS`` that begins with a healthy etcd member.
+    """Return the ``HOST:PORT`` of all etcd members, joined by commas and with a healthy one first.
 
-    Patroni logs in at the first etcd member alone, so it does not start if that member is down or has no quorum. The
-    search begins with the etcd member in this cluster. If the last login has failed at ``failed_host``, it begins after
-    that host, because a member can be healthy and still too slow for Patroni.
+    This is a value for the variable ``PATRONI_ETCD3_HOSTS``. Patroni logs in at the first etcd member alone, so it does
+    not start if that member is down or has no quorum. The search begins with the etcd member in this cluster. If the
+    last login has failed at ``failed_host``, it begins after that host, because a member can be healthy and still too
+    slow for Patroni.
 
     Raises ConnectionError with the reason for each member if none is healthy.
     """
@@ -77,7 +78,10 @@ def order_etcd_hosts(failed_host: str = "") -> str:
 
 
 def _limit_sessions() -> None:
-    """Give Patroni's SQL sessions TCP timeouts. Without them, its main loop would wait for hours for a lost primary."""
+    """Give Patroni's SQL sessions TCP timeouts, by writing a service file of libpq and naming it in the environment.
+
+    Without them, its main loop would wait for hours for a lost primary.
+    """
     write_file(SERVICE_FILE, "\n".join([f"[{SERVICE['PGSERVICE']}]", *_TIMEOUTS, ""]))
     os.environ.update(SERVICE)
 
@@ -101,11 +105,13 @@ def _await_data_or_source() -> State:
 
 
 def _await_start(failed_host: str) -> tuple[State, str]:
-    """Wait until the volume allows a start and an etcd member is healthy. Return the member's state and etcd's hosts.
+    """Wait until Patroni can start safely, and return the member's state and a value for ``PATRONI_ETCD3_HOSTS``.
 
-    Without etcd, Patroni would end with an exception, and the container with it. After a few such ends, the kubelet
-    waits five minutes before each start, so the member would stay away for that long after etcd has returned. The hosts
-    are a value for ``PATRONI_ETCD3_HOSTS``: see ``order_etcd_hosts``. The wait has no time limit.
+    The member must have data, or be allowed to create the database or to copy a primary, and an etcd member must be
+    healthy. That one comes first in the value. ``failed_host``, at which the last login has failed, is tried last. The
+    wait has no time limit.
+
+    Without etcd, Patroni would end the container, and the kubelet would soon wait five minutes before each start.
     """
     sys.stderr.write("Patroni starts when this volume has data, or when both other guards have answered\n")
     logged = ""
@@ -122,10 +128,9 @@ def _await_start(failed_host: str) -> tuple[State, str]:
 def _prepare_creation() -> None:
     """Delete this member's data, and give Patroni an empty data directory for a new database.
 
-    An interrupted creation has left data that no member has copied, and the key ``initialize``, with which Patroni does
-    not begin again. So that key is deleted from the coordinator, for which this waits without a time limit. Without
-    such data the key stays: if all three volumes are lost, no empty database must take their place. The key is also
-    deleted for a restore, which has no data for a while.
+    If an interrupted creation has left data, or a restore is requested, this first deletes the key ``initialize`` from
+    the coordinator, and waits for that without a time limit. Patroni would not begin again with that key. Otherwise the
+    key stays: if all three volumes are lost, no empty database must take their place.
     """
     while any(FILES.glob("*")) or RESTORE_SOURCE.exists():
         try:
@@ -140,7 +145,10 @@ def _prepare_creation() -> None:
 
 
 def _make_file(bootstrap: Mapping[str, Any]) -> str:
-    """Return the text of Patroni's configuration file, with the present passwords and the ``bootstrap`` part."""
+    """Return the text of Patroni's configuration file, with the present passwords and the ``bootstrap`` part.
+
+    The text is JSON. ``bootstrap`` is empty, or has the one key ``bootstrap``, and is merged in at the top level.
+    """
     configuration = json.loads(CONFIGURATION.read_text())
     configuration["restapi"]["authentication"] = {"username": API_USER, "password": get_password(API_USER)}
     configuration["etcd3"]["password"] = get_password("etcd")
@@ -172,8 +180,8 @@ def _await_handler() -> None:
 def _run_patroni(etcd_hosts: str) -> None:
     """Run Patroni in this process, and start this program again if Patroni fails to log in to etcd or exits early.
 
-    Patroni exits if the data is not that of this database. The container must stay then, or ``repair`` could not get
-    in.
+    ``etcd_hosts`` is the value for ``PATRONI_ETCD3_HOSTS``. Patroni exits if the data is not that of this database. The
+    container must stay then, or ``repair`` could not get in.
     """
     variables = dict(os.environ)  # Patroni removes its own
     os.environ["PATRONI_ETCD3_HOSTS"] = etcd_hosts

@@ -66,8 +66,8 @@ def run_postgres(arguments: Sequence[str]) -> int:
 def _prepare_start() -> None:
     """Repair ``pg_wal`` before a standby starts, and do nothing if the data is not that of a standby.
 
-    See ``wal_files.prepare_start``. A failure is only logged, because PostgreSQL says best what is wrong with its
-    files.
+    The repair fills holes at the start of a timeline, and deletes the files of timelines that the standby has not
+    reached. A failure is only logged, because PostgreSQL says best what is wrong with its files.
     """
     from .. import wal_files
 

@@ -68,7 +68,10 @@ class Relays:
         self._by_address: dict[str, _Relay] = {}
 
     def update(self, addresses: AbstractSet[str]) -> None:
-        """Open the sockets for these IP addresses, and close all others. Raises OSError."""
+        """Keep a Unix socket that forwards to the PgBouncer at each of these IP addresses, and close all others.
+
+        Each new socket gets a folder and a thread. Raises OSError.
+        """
         for address in addresses - self._by_address.keys():
             relay = self._by_address[address] = _Relay(address)
             threading.Thread(target=relay.serve_forever, daemon=True).start()

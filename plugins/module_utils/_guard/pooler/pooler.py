@@ -92,8 +92,9 @@ def _await_request(connection: Any) -> None:
 def _pause(connection: Any) -> None:
     """Pause PgBouncer, release the advisory lock, and wait up to ten seconds for the primary to stop.
 
-    Open transactions get some time to end before the lock is released. When the primary stops, this returns or raises
-    an error of psycopg2.
+    ``connection`` is the session on the primary that has the lock, whose release tells the primary that it may stop.
+    Open transactions get three seconds to end before that. PgBouncer is not resumed here. When the primary stops, this
+    returns or raises an error of psycopg2.
     """
     command = ["psql", "-Xq", f"--host={TEMPORARY}", f"--port={POOL_PORT}", "-U", "pgbouncer", "-c", "PAUSE"]
     with suppress(subprocess.TimeoutExpired):
@@ -129,9 +130,11 @@ def _follow_primary(pgbouncer: subprocess.Popen[bytes]) -> None:
 def _update_peers(relays: Relays) -> str:
     """Open a relay to each pooler in this cluster, close all others, and return PgBouncer's settings for its peers.
 
+    The result is a text with the line ``peer_id = ID`` and the section ``[peers]``. It continues the last section of
+    the configuration, because a second one of that name would undo the first. Raises OSError.
+
     A request to cancel a query can reach any pooler behind the Service, which passes it on by the ID in its key. Pods
-    of a Deployment have no numbers, so the IDs come from their addresses. This continues the last section of the
-    configuration: a second one of that name would undo the first. Raises OSError.
+    of a Deployment have no numbers, so the IDs come from their addresses.
     """
     own = os.environ["POD_IP"]
     others = list[str]()
@@ -174,7 +177,10 @@ def _update_files(relays: Relays) -> str:
 
 
 def _reload(pgbouncer: subprocess.Popen[bytes], relays: Relays, loaded: str) -> None:
-    """Update PgBouncer's files every second for ever, and make it reload whenever their content has changed."""
+    """Update PgBouncer's files every second for ever, and make it reload whenever their content has changed.
+
+    ``loaded`` is the text that ``_update_files`` returned for the files with which PgBouncer has started.
+    """
     while True:
         time.sleep(1)
         with suppress(OSError):

@@ -38,9 +38,9 @@ def get_context_views(view: MemberView, database: Database) -> dict[str, Reachab
 def merge_member_views(views: Mapping[str, MemberView], database: Database) -> list[QuorumMember]:
     """Combine the members' observations into one member list with the health of each, for calculating the quorum.
 
-    ``views`` maps each member to what it observed, and a member without a view is not healthy. Each entry of the result
-    also has ``id``, ``peer_url`` and ``by_quorum``, which says whether the quorum returned the list. The result is
-    empty if no member returned a member list.
+    ``views`` maps each member to what it observed. An entry of the result has ``name``, ``domain`` (its context),
+    ``voter``, ``healthy``, ``id``, ``peer_url``, and ``by_quorum``, which says whether the quorum returned the list. A
+    member is healthy if it answered and could read with a quorum. The result is empty if no member returned a list.
 
     Members that were replaced and have returned may form a second etcd with the same names and a quorum. If two etcds
     have a quorum, it is unknown which one is right, so no member counts as healthy.

@@ -88,7 +88,10 @@ class Verdict:
 
 
 def find_short_observation(window: float, min_samples: int) -> str:
-    """Return why ``window`` seconds and ``min_samples`` samples are too few for a verdict, or "" if they suffice."""
+    """Return why ``window`` seconds and ``min_samples`` samples are too few for a verdict, or "" if they suffice.
+
+    At least 10 seconds and 3 samples are needed.
+    """
     problems = [] if window >= SHORTEST_WINDOW else [f"{window:g} s is less than {SHORTEST_WINDOW:g} s"]
     problems += [] if min_samples >= FEWEST_SAMPLES else [f"{min_samples} samples are less than {FEWEST_SAMPLES}"]
     return " and ".join(problems)
@@ -106,8 +109,9 @@ def determine_verdict(
 ) -> Verdict:
     """Return the verdict on one context, from the samples of all vantages in the order in which they were taken.
 
-    ``contexts`` names all contexts, including the control plane ``control``, which counts as a vantage. ``has_members``
-    says whether the context has members that other members can observe.
+    The last sample decides: ALIVE if the API server and the members respond, API_DOWN or DATA_DOWN if only the former
+    or the latter do not, and DEAD if neither does. ``contexts`` names all contexts, including the control plane
+    ``control``. Without ``has_members``, no members can be observed there, and only the API server counts.
 
     A verdict is replaced by UNKNOWN unless it has lasted for ``window`` seconds and ``min_samples`` samples. That does
     not apply to OBSERVER_ISOLATED, or to a context that was ALIVE in all samples. A context of which nothing responds
@@ -151,8 +155,9 @@ def _interpret_sample(
 ) -> Health:
     """Return the verdict on a context that a single sample suggests.
 
-    The result is UNKNOWN if the vantages disagree or have not checked enough. Any verdict but ALIVE is replaced by
-    OBSERVER_ISOLATED if this host reaches no majority of the API servers.
+    It is ALIVE, API_DOWN, DATA_DOWN or DEAD, according to whether the API server and the members respond. Without
+    ``has_members``, only the API server counts. It is UNKNOWN if the vantages disagree or have not checked enough. Any
+    verdict but ALIVE is replaced by OBSERVER_ISOLATED if this host reaches no majority of the API servers.
     """
     views = sample["views"]
     api = _combine_answers(_get_api_answers(context, views, control))
@@ -168,20 +173,20 @@ def _interpret_sample(
 
 
 def _get_api_answers(context: str, views: Mapping[str, Mapping[str, Reachability]], control: str) -> list[bool | None]:
-    """Return the answers of the vantages to whether they reach a context's API server.
+    """Return for each vantage whether it reaches a context's API server, or None if it did not check.
 
-    An answer is None if the vantage did not check. Often only this host and the control plane are allowed to reach it.
-    If both do, the result is a single True, even if members elsewhere do not reach it.
+    ``views`` is keyed by vantage and then by context. If both this host and the control plane ``control`` reach it, the
+    result is just ``[True]``, because often only these two are allowed to.
     """
     answers = {vantage: view[context]["api"] for vantage, view in views.items() if context in view}
     return [True] if answers.get(HOST) and answers.get(control) else [*answers.values()]
 
 
 def _drop_isolated_vantages(sample: Sample, contexts: Collection[str]) -> Sample:
-    """Return the sample without the vantages that reach less than a majority of the clusters, with their own.
+    """Return a copy of the sample without the vantages that reach no majority of the clusters, counting their own.
 
-    This host is always kept. Any other vantage that reaches no API server at all may have no route to them, so its view
-    of the API servers is ignored.
+    A cluster is reached if its API server or its members are. This host is always kept. Any other vantage that reaches
+    no API server at all may have no route to them, so its answers for ``api`` become None.
     """
     views = {}
     for vantage, view in sample["views"].items():
@@ -201,7 +206,10 @@ def _majority(contexts: Collection[str]) -> int:
 
 
 def _combine_answers(answers: Sequence[bool | None]) -> _Answer:
-    """Return whether the vantages that checked all say yes, all say no or disagree, or that none has checked."""
+    """Return ``YES`` if all answers are True, ``NO`` if all are False, and ``MIXED`` if they disagree.
+
+    Answers that are None are ignored, and the result is ``NOT_CHECKED`` if there are no others.
+    """
     given = {answer for answer in answers if answer is not None}
     if not given:
         return _Answer.NOT_CHECKED
@@ -220,7 +228,10 @@ def _count_unreachable_vantages(context: str, samples: Sequence[Sample]) -> int:
 
 
 def _describe_views(context: str, sample: Sample) -> list[str]:
-    """Return a line for each vantage that says whether it reached the context's API server and members."""
+    """Return a line for each vantage that says whether it reached the context's API server and members.
+
+    An example is ``host: API reachable, members not checked``.
+    """
     words = {True: "reachable", False: "unreachable", None: "not checked"}
     return [
         f"{vantage}: API {words[view[context]['api']]}, members {words[view[context]['data']]}"

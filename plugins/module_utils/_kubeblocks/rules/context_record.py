@@ -132,12 +132,12 @@ def check_control_plane(control_uid: str, named_uids: Mapping[str, str], *, reco
 def check_lost_control_plane(lost: str, control_uid: str, own_name: str, named_uids: Mapping[str, str]) -> list[str]:
     """Return a line for each reason why the data planes must not be detached from a lost control plane.
 
-    ``lost`` is the UID that a person has confirmed as lost, or "". ``control_uid`` is the UID of the present control
-    plane. ``named_uids`` maps each data plane to the UID of the control plane that it belongs to, or to "" if it
-    belongs to none. ``own_name`` is the UID of the control plane that the present control plane itself belongs to, or
-    "".
+    They may be detached if a person has confirmed the UID of another control plane as ``lost``, no data plane belongs
+    to a third one, and the present control plane is not itself a data plane of another.
 
-    The list is empty if the data planes may be detached. It is never empty while ``lost`` is "".
+    ``control_uid`` is the UID of the present control plane. ``named_uids`` maps each data plane to the UID of the
+    control plane that it belongs to, and ``own_name`` is that UID for the present control plane's cluster. In these and
+    in ``lost``, "" stands for none.
     """
     if own_name not in ("", control_uid):
         return [
@@ -179,13 +179,14 @@ def check_marked_control_plane(own: str, context: str, marked: Collection[str]) 
 def find_identity_doubt(
     recorded: Mapping[str, str] | None, observed: Mapping[str, str] | None, control_uid: str
 ) -> tuple[str, str, str] | None:
-    """Return why a context may not be the recorded cluster, or that it is the control plane's own cluster.
+    """Return why a context must not be marked because of its identity, or None if there is no such doubt.
 
-    The result is the message, the impact and the remediation of a finding, or None if there is no doubt.
+    The reasons are that it is the control plane's own cluster (``control_uid``), was never recorded, has another UID
+    than recorded, or is not in the kubeconfig. Being unreachable is none. The result is the message, the impact and the
+    remediation of a finding.
 
     Both mappings have ``uid``, ``server`` and ``ca_hash``. ``recorded`` is None if the context was never recorded.
-    ``observed`` is None if the kubeconfig does not have the context, and its ``uid`` is empty while the cluster is
-    unreachable.
+    ``observed`` is None if the kubeconfig lacks the context, and its ``uid`` is empty while it is unreachable.
     """
     before = (recorded or {}).get("uid", "")
     now = (observed or {}).get("uid", "")
@@ -223,14 +224,13 @@ def find_address_doubt(
 ) -> tuple[str, str, str] | None:
     """Return why the CA or the address of an unreachable context suggests another cluster than recorded.
 
-    The result is the message, the impact and the remediation of a finding. It is None if there is no doubt, or if the
-    case is one for ``find_identity_doubt``.
+    Another CA always does. Another address only does if the CA also signs for other clusters: its hash is in
+    ``public_cas``, or several clusters in ``others`` have it. The result is the message, the impact and the remediation
+    of a finding. It is None without a doubt, and for a context that responds, was never recorded or is not in the
+    kubeconfig.
 
-    A cluster can have several addresses, for example a public address and an address for a VPN. If its CA is the
-    recorded CA, another address is no reason for doubt: this context trusts only API servers with a certificate of this
-    CA, and only the recorded cluster has such a certificate. That is not true for the hashes in ``public_cas``, nor for
-    a CA that another context in ``others`` has too. If a CA signs for clusters that are unknown here, the verdict still
-    protects the recorded cluster, because Pods query its recorded address.
+    A cluster can have several addresses, for example one for a VPN, and only it has a certificate of its own CA. If
+    that CA signs for unknown clusters too, the verdict still protects it, because Pods query its recorded address.
     """
     recorded = identity.recorded
     observed = identity.observed

@@ -67,7 +67,10 @@ class Database:
         return self.placement[int(pod.rpartition("-")[2]) % len(self.placement)] if self.placement else ""
 
     def get_service(self, pod: str) -> str:
-        """Return the name of the Service that KubeBlocks makes for a member."""
+        """Return the name of the Service that KubeBlocks makes for a member.
+
+        That is the name of the Pod, with the ``peer_infix`` of the release series, if any, before the ordinal.
+        """
         return pod.replace(self.workload, self.workload + self.series.peer_infix, 1)
 
     def members_in(self, context: str) -> list[str]:
@@ -94,7 +97,11 @@ class Database:
 
     @property
     def labels(self) -> dict[str, str]:
-        """Return the labels that KubeBlocks puts on all objects of the database."""
+        """Return the labels that KubeBlocks puts on all objects of the database.
+
+        They are ``managed-by``, ``instance`` with the name of the Cluster, and ``component-name``, each with its
+        prefix.
+        """
         return {
             "app.kubernetes.io/managed-by": "kubeblocks",
             "app.kubernetes.io/instance": self.name,

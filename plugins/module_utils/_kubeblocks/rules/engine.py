@@ -29,7 +29,10 @@ class RenderSettings:
     folder: str = ""  # the folder with the TLS files; empty if they are not written
 
     def locate(self, engine: str, file: str) -> str:
-        """Return the path under which clients find a TLS file of an engine. ``file`` is TRUSTED or CLIENT."""
+        """Return the path of a TLS file for clients in ``folder``, such as ``FOLDER/etcd-ca.pem``.
+
+        ``engine`` is the name of an engine, and ``file`` is TRUSTED or CLIENT.
+        """
         return posixpath.join(self.folder, get_client_file_name(engine, file))
 
 
@@ -87,7 +90,8 @@ class EngineRules(ABC):
     ) -> list[Finding]:
         """Return a warning for each change of the Cluster of the database ``key`` that ``site`` has not finished.
 
-        Each engine implements this abstract method. The result is a list of Finding.
+        Each engine implements this abstract method. Examples are an interrupted update of an etcd, and Pods or
+        parameters of a PostgreSQL that differ from its Cluster. The result is a list of Finding.
         """
 
     @abstractmethod
@@ -121,7 +125,8 @@ class EngineRules(ABC):
         """Return findings about what the loss of one failure domain would do to a database with this placement.
 
         Each engine implements this abstract method. ``placement`` has at least one context, and only valid contexts.
-        ``domains`` maps contexts to their declared failure domains.
+        ``domains`` maps contexts to their declared failure domains. ``data_planes`` has all contexts from which a
+        better placement could be chosen.
         """
 
     @abstractmethod

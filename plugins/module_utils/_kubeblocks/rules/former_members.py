@@ -35,7 +35,10 @@ def find_former_clusters(
 
 
 def _get_recorded_clusters(entry: Mapping[str, Any]) -> dict[str, str]:
-    """Map each Cluster that had members in a context when it was marked to its UID, or to "" if that is unknown."""
+    """Map each Cluster that had members in a context when it was marked to its UID, or to "" if that is unknown.
+
+    ``entry`` is the context's entry in the record of marks. The keys of the result are ``namespace/name``.
+    """
     of_databases = {
         key.partition(" ")[0]: (each.get("cluster") or {}).get("uid") or ""  # the name may be followed by a component
         for key, each in entry.get("databases", {}).items()
@@ -48,8 +51,8 @@ def check_taken_names(
 ) -> list[Finding]:
     """Return a finding for each marked context that has former members under the name of a new Cluster.
 
-    ``names`` maps each context to its name in the inventory. ``taken`` is the result of ``find_former_clusters``.
-    ``new_clusters`` are the Clusters that will be created, as ``namespace/name``.
+    ``names`` maps each context to its name in the inventory. ``taken`` maps each deleted Cluster to the marked contexts
+    with its members. ``new_clusters`` are the Clusters that will be created, as ``namespace/name``.
     """
     return [
         Finding(

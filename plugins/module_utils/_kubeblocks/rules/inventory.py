@@ -108,7 +108,10 @@ def _get_source(context: ContextSpec) -> tuple[str, str]:
 
 
 def _refuse_requested_name(context: ContextSpec) -> Finding:
-    """Return the finding for a ``kubeblocks_name`` that is invalid, or is not the name that KubeBlocks uses."""
+    """Return the refusal of a ``kubeblocks_name`` that differs from the name that KubeBlocks uses for the context.
+
+    Its id is ``inventory.context_name`` if the name is no valid label, and otherwise ``inventory.context_renamed``.
+    """
     requested = context.operator_name or ""
     used = context.context
     if not is_valid_name(requested):

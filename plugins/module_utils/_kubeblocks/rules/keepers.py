@@ -74,7 +74,10 @@ def make_rules(config_map: str = "", members: Sequence[str] = ()) -> list[Rule]:
 
 
 def make_pod_spec(image: str) -> dict[str, Any]:
-    """Return the part of a keeper's Pod spec that decides whether a cluster admits the Pod."""
+    """Return the part of a keeper's Pod spec that decides whether a cluster admits the Pod.
+
+    That is a non-root ``securityContext``, and one container with its image and resources, but without a command.
+    """
     user = {"runAsUser": _NOBODY, "runAsGroup": _NOBODY, "runAsNonRoot": True}
     rights = {"allowPrivilegeEscalation": False, "readOnlyRootFilesystem": True, "capabilities": {"drop": ["ALL"]}}
     container = {"name": CONTAINER, "image": image, "resources": RESOURCES, "securityContext": rights}
@@ -84,7 +87,8 @@ def make_pod_spec(image: str) -> dict[str, Any]:
 def make_keeper(database: Database, context: str, image: str, settings: PodSettings) -> list[Body]:
     """Return the manifests of a database's keeper in one context, with the Deployment last.
 
-    The ConfigMap holds the source code of keeper_pod.py, so ``image`` must have Python.
+    The others are a ConfigMap, a ServiceAccount, a Role and a RoleBinding. The ConfigMap holds the source code of
+    keeper_pod.py, so ``image`` must have Python.
     """
     name = get_keeper_name(database)
     members = database.members_in(context)
@@ -129,8 +133,8 @@ def _make_deployment_spec(
 def plan_pauses(data: Mapping[str, str], members: Sequence[str], reasons: Mapping[str, str]) -> dict[str, str | None]:
     """Return a patch for the data of a keeper's ConfigMap that pauses only the members in ``reasons``.
 
-    ``reasons`` maps a member to the reason for its pause. A value of None in the patch ends a pause. The patch is empty
-    if ``data`` is already right for all ``members``.
+    ``reasons`` maps a member to the reason for its pause. The patch maps ``MEMBER.paused`` to that reason, or to None
+    to end a pause. The patch is empty if ``data`` is already right for all ``members``.
     """
     desired = {member + PAUSED: reasons.get(member) for member in members}
     return {key: reason for key, reason in desired.items() if data.get(key) != reason}

@@ -46,9 +46,10 @@ class LeaderChoice:
 def choose_leader(candidates: Sequence[Candidate], avoided: Collection[str] = (), requested: str = "") -> LeaderChoice:
     """Decide whether the leader of a database must move, and to which member.
 
-    ``avoided`` has the contexts in which the leader should not be, and ``requested`` names the Pod that should lead.
-    Without a request, a leader outside the avoided contexts stays. Otherwise the first member that can lead is chosen,
-    so that a repeated run gives the same answer. If no move is possible, ``problem`` of the result says why.
+    If ``requested`` names a Pod, that Pod is to lead. Without a request, the leader only moves if its context is in
+    ``avoided``, and then to the first candidate that can lead: a voter outside ``avoided`` that answers and has caught
+    up. The result has the present ``leader``, and a ``target`` only for a move. If there is no leader or no move is
+    possible, its ``problem`` says why.
     """
     leader = next((candidate for candidate in candidates if candidate.is_leader), None)
     if leader is None:
@@ -68,7 +69,10 @@ def choose_leader(candidates: Sequence[Candidate], avoided: Collection[str] = ()
 
 
 def _explain_missing_leader(candidates: Sequence[Candidate]) -> str:
-    """Say why no leader is known. A member that cannot be asked may still lead."""
+    """Return the message that no leader was found, with the candidates that cannot be asked and so may still lead.
+
+    If all can be asked, it says that the database may be electing a leader, or have lost its quorum.
+    """
     unasked = "; ".join(f"{candidate}: {candidate.problem}" for candidate in candidates if candidate.problem)
     if unasked:
         return f"no leader was found, but not every member can be asked: {unasked}. Run status"
@@ -78,7 +82,10 @@ def _explain_missing_leader(candidates: Sequence[Candidate]) -> str:
 def _choose_requested(
     leader: Candidate, candidates: Sequence[Candidate], avoided: Collection[str], requested: str
 ) -> LeaderChoice:
-    """Return the choice that makes the requested Pod the leader, or that says why this Pod cannot lead."""
+    """Return the choice that makes the requested Pod the leader, or that says why this Pod cannot lead.
+
+    It cannot if it is no candidate, is in an ``avoided`` context, cannot be asked, does not vote or has not caught up.
+    """
     target = next((candidate for candidate in candidates if candidate.pod == requested), None)
     if target is None:
         names = ", ".join(candidate.pod for candidate in candidates)
@@ -90,7 +97,10 @@ def _choose_requested(
 
 
 def _find_obstacle(candidate: Candidate, avoided: Collection[str]) -> str:
-    """Return why a member should not become the leader, or "" if it may."""
+    """Return why a member should not become the leader, or "" if it may.
+
+    The reasons are, in this order: its context is avoided, it has a ``problem``, it does not vote, it is not ready.
+    """
     if candidate.context in avoided:
         return f"{candidate.context} is to be avoided"
     if candidate.problem:

@@ -48,7 +48,7 @@ class Link:
         return self.pod + (SUFFIX if self.annotations is None else "")
 
     def is_needed_in(self, context: str) -> bool:
-        """Return whether this data plane must have the link."""
+        """Return whether a data plane must have the link: it is in ``places``, or ``places`` is None."""
         return self.places is None or context in self.places
 
     def find_balancer(self, objects: Objects) -> Mapping[str, Any]:
@@ -80,7 +80,8 @@ def _make_service(link: Link, spec: Mapping[str, Any]) -> dict[str, Any]:
 def make_local_link(link: Link) -> dict[str, Any]:
     """Return the Service of a link for the member's own cluster, where it selects the member's Pod.
 
-    The Service also leads to a Pod that is not ready, because the other members must reach it before that.
+    It is a LoadBalancer if the link has ``annotations``, even empty ones, and otherwise a ClusterIP. It also leads to a
+    Pod that is not ready, because the other members must reach it before that.
     """
     selector = {**link.database.labels, POD_NAME_LABEL: link.pod}
     kind = "ClusterIP" if link.annotations is None else "LoadBalancer"
@@ -140,7 +141,11 @@ def find_wrong_links(key: str, links: Iterable[Link], objects: Objects) -> list[
 
 
 def _find_problem(link: Link, objects: Objects) -> str:
-    """Return the first fault of a link or its load balancer as the end of a sentence, or "" if there is none."""
+    """Return the first fault of a link or its load balancer as the end of a sentence, or "" if there is none.
+
+    The faults are, in this order: the load balancer has no address, it lacks a port, or the link is missing or changed
+    in the member's cluster, or in another. An example is "lacks port 5432".
+    """
 
     def lacks(context: str, bodies: Iterable[Mapping[str, Any]]) -> bool:
         """Return whether this context needs the link, and one of ``bodies`` is missing or changed there."""

@@ -89,9 +89,10 @@ def publish_sample(sample: MemberSample) -> dict[str, Any]:
 def select_members(database: Database, samples: Iterable[MemberSample]) -> tuple[list[MemberSample], list[Finding]]:
     """Separate the samples of real members from those of other Pods that have the labels of a member.
 
-    Returns the samples of the members, and a warning for each other Pod. Anybody who may create Pods in a data plane
-    can give them these labels. ``database`` is the database as the control plane has it. If it has no replicas, its
-    members are unknown, and all samples are accepted.
+    A real member has a name of the database's Pods, and is in the context of its placement. Returns their samples, and
+    a warning for each other Pod. Anybody who may create Pods in a data plane can give them these labels. ``database``
+    is the database as the control plane has it. If it has no replicas, its members are unknown, and all samples are
+    accepted.
     """
     members = []
     others = []
@@ -136,9 +137,10 @@ def discount_strays(samples: Sequence[MemberSample]) -> list[MemberSample]:
 def list_voters(database: Database, samples: Sequence[MemberSample]) -> list[QuorumMember]:
     """Return the members of a database, learners included, in the form that the calculation of the quorum needs.
 
-    They come from the first member list that a member with a quorum has returned. Without such a list, the Pods of the
-    samples and of the Cluster all count as voters. A member is healthy if a linearizable read through it succeeded, and
-    if it has the same cluster ID as the source of the list.
+    Each has ``name``, ``domain`` (its context), ``voter`` and ``healthy``. They come from the first member list that a
+    member with a quorum has returned. Without such a list, the Pods of the samples and of the Cluster all count as
+    voters. A member is healthy if a linearizable read through it succeeded, and if it has the same cluster ID as the
+    source of the list.
     """
     samples = discount_strays(samples)
     source = next((sample for sample in samples if sample["members"] and sample["linearizable"]), None)
@@ -186,17 +188,19 @@ class Expiry(TypedDict, total=False):
 def find_expiry(certificates: str) -> Expiry:
     """Return when the first certificate in a PEM text expires, and when the first renewal is overdue.
 
-    Both times are seconds since the epoch. ``overdue`` counts only certificates that this collection has issued, and is
-    0 if there are none. The result is empty if the text has no readable certificate.
+    The keys are ``expires`` and ``overdue``, in seconds since the epoch. A renewal is overdue when a quarter of the
+    lifetime is left. ``overdue`` counts only certificates that this collection has issued, and is 0 if there are none.
+    The result is empty if the text has no readable certificate.
     """
     first = find_first_expiry(certificates)
     return {"expires": first, "overdue": find_overdue_time(certificates, OWN_PREFIX)} if first else {}
 
 
 def parse_expiry(output: str) -> Expiry:
-    """Return ``expires`` and ``overdue`` for the certificates in the output of a script, as ``find_expiry`` does.
+    """Return when the first certificate in a script's output ``expires``, and when the first renewal is ``overdue``.
 
-    The certificates are in lines of the form ``certificates PEM…``.
+    The certificates are in lines of the form ``certificates PEM…``. Both times are seconds since the epoch, and
+    ``overdue`` is 0 if this collection has issued none of them. The result is empty without a readable certificate.
     """
     return find_expiry(" ".join(re.findall(r"^certificates (.*)$", output, re.MULTILINE)))
 
@@ -230,7 +234,11 @@ def is_evicted(pod: Mapping[str, Any], container: str) -> bool:
 
 
 def can_be_asked(pod: Mapping[str, Any], container: str) -> bool:
-    """Return whether the member in a Pod may be working, so that a command in this container is worth a try."""
+    """Return whether a command in this container of a Pod is worth a try, because the member may be working.
+
+    That is so if ``get_pod_phase`` says "Running", or if the Pod is being deleted while the container still runs and
+    has a preStop hook.
+    """
     return get_pod_phase(pod, container) == "Running" or is_evicted(pod, container)
 
 

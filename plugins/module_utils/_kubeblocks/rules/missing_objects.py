@@ -37,9 +37,9 @@ def plan_copies(
     it in ``accept``. Returns a list with the context and the manifest of each object to create, and a dictionary that
     maps the kind and name of each object without such agreement to a message.
 
-    ``owners`` has the UIDs of the database's Component and InstanceSet in the control plane. ``clusters`` is the number
-    of clusters with members. With ``has_unique_services``, the Service of a member exists only in its own context, and
-    is not copied.
+    ``objects`` has the existing ConfigMaps and Services by context. ``owners`` has the UIDs of the database's Component
+    and InstanceSet in the control plane. ``clusters`` is the number of clusters with members. With
+    ``has_unique_services``, the Service of a member exists only in its own context, and is not copied.
     """
     accepted = select_accepted(accept, _RISK)
     by_key = {(context, _get_key(body)): body for context, bodies in objects.items() for body in bodies}

@@ -44,6 +44,7 @@ def copy_pod_settings(spec: Mapping[str, Any]) -> PodSettings:
 def make_settings_from_values(values: Mapping[str, Any]) -> PodSettings:
     """Return the Pod settings that the operator will have, from the user's values for its Helm chart.
 
+    They are ``nodeSelector``, ``tolerations``, ``imagePullSecrets`` and the affinity to nodes, as far as they are set.
     This is for the time before the operator is installed.
     """
     spec = {field: values.get(field) for field in ("affinity", "nodeSelector", "tolerations")}
@@ -107,9 +108,9 @@ def _make_references(secrets: Sequence[str]) -> list[dict[str, str]]:
 
 
 def changes_members(settings: Mapping[str, Any]) -> bool:
-    """Return whether any of these Pod settings must be written into the Cluster of a database.
+    """Return whether these Pod settings have any key other than ``imagePullSecrets``.
 
-    Only pull Secrets need not be, because the operator adds them by itself.
+    Such a setting must be written into the Cluster of a database, while the operator adds pull Secrets by itself.
     """
     return any(field != "imagePullSecrets" for field in settings)
 
@@ -129,7 +130,11 @@ def check_pod_metadata(context: str, options: PodOptions) -> list[Finding]:
 
 
 def _find_cure(key: str, value: object, *, is_label: bool) -> str:
-    """Return what the user should do about one label or annotation, or an empty text if it is valid."""
+    """Return what the user should do about one label or annotation, or an empty text if it is valid.
+
+    An entry is invalid if its key is malformed or reserved, if its value is no string, whole number or Boolean, or if
+    it is a label with a value that Kubernetes refuses.
+    """
     if not _KEY.fullmatch(key):
         return "Use a key such as team or example.com/team"
     if _RESERVED_KEY.fullmatch(key):

@@ -45,7 +45,10 @@ class Source:
 
 
 def _get_meta(name: str) -> str:
-    """Return the name of a meta label of Prometheus' discovery, such as ``__meta_kubernetes_pod_name``."""
+    """Return the meta label of Prometheus' discovery for a name: ``__meta_kubernetes_pod_name`` for ``pod_name``.
+
+    Each character other than a letter or a digit becomes an underscore.
+    """
     return f"__meta_kubernetes_{re.sub(r'[^a-zA-Z0-9]', '_', name)}"
 
 
@@ -110,9 +113,9 @@ def make_policy(database: Database, source: Source, namespace: str) -> Body:
 def make_rules(alerts: Sequence[Mapping[str, Any]], page: str, overdue: Mapping[str, float]) -> Body:
     """Return the content of a rule file for Prometheus, with the alerts and the times when certificates are overdue.
 
-    ``page`` is the URL of the runbook, which has a section for each alert. ``overdue`` says for each database and for
-    the mesh when one of its certificates has a quarter of its life left, in seconds since the epoch. An entry of 0 gets
-    no rule.
+    ``alerts`` are rules of Prometheus, and each gets a ``runbook_url`` to its section of the URL ``page``. ``overdue``
+    says for each database and for the mesh when one of its certificates has a quarter of its life left, in seconds
+    since the epoch. Each entry other than 0 becomes a recording rule.
     """
     rules: list[Body] = [
         {"record": _OVERDUE, "expr": f"vector({seconds:.0f})", "labels": {"issued_for": name}}

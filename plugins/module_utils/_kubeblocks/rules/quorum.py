@@ -140,7 +140,11 @@ def add_coordinator(own: QuorumState, key: str, other: QuorumState) -> QuorumSta
 
 
 def _describe_next(left: int, spare_after_next: Mapping[str, int]) -> str:
-    """Say in words whether writes are possible with the spare ``left``, and which further loss would stop them."""
+    """Say in words whether writes are possible with the spare ``left``, and which further loss would stop them.
+
+    ``spare_after_next`` maps each failure domain to the spare without it. A negative spare means no writes. An example
+    is "if a or b fails too, writes stop".
+    """
     if left < 0:
         return "no writes are possible"
     fatal = [domain for domain, spare in spare_after_next.items() if spare < 0]

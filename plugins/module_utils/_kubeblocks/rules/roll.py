@@ -56,12 +56,13 @@ class Step(NamedTuple):
 def choose_step(view: RollView, stuck: Collection[str]) -> Step:
     """Decide whether a roll replaces a Pod next, moves the leader, waits, refuses or is done.
 
-    Outdated members are replaced while all members are healthy, and the leader is the last. The roll refuses to replace
-    a healthy member while a cluster is marked. It always waits while a cluster is unreachable or there is an obstacle.
+    While all members are healthy, the next outdated member is replaced. The leader is the last, and hands over first.
+    If a cluster is marked, the roll refuses instead. It waits while the database is not healthy, and always while a
+    cluster is unreachable or there is an obstacle.
 
-    ``stuck`` names the members that have not been healthy for a while; other unhealthy members may be about to return.
-    An outdated member that is stuck is replaced first if it is certainly down. The same holds if it is the only broken
-    member, no cluster is marked, and another member leads or no other member exists.
+    ``stuck`` names the members that have been unhealthy for a while. An outdated one is replaced without waiting for
+    its health if it is certainly down, or if it is the only broken member, no cluster is marked, and another member
+    leads or none exists.
     """
     if view.unreachable or view.obstacles:  # the operator would not create the Pod, or not the right one
         return Step(Action.WAIT, missing=[*view.unreachable, *view.obstacles])

@@ -55,9 +55,11 @@ class Facts:
 def choose_step(facts: Facts) -> str:
     """Return the next step in the renewal of certificates or the change of a CA, or "" if none is possible or due.
 
-    The step is REPLACE, LOAD, ISSUE, TRUST or DISTRUST. Programs with the files from before a step and programs with
-    the files from after it work together, unless the certificates have expired. A change of the CA does not advance
-    while a cluster is marked.
+    Expired certificates come first (REPLACE), then files that the programs have not loaded (LOAD), then outdated
+    certificates (ISSUE). A change of the CA takes the steps TRUST, ISSUE and DISTRUST, and does not advance while a
+    cluster is marked. A new CA is only used once a person has accepted it.
+
+    Programs with the files from before and after a step work together, unless the certificates have expired.
     """
     may_sign = facts.is_signer or facts.is_accepted
     if facts.is_expired and may_sign:
@@ -120,7 +122,7 @@ class Copy:
 
 
 def get_ca_name(name: str) -> str:
-    """Return the name of the Secret that holds the CA of a database in the control plane.
+    """Return ``NAME-ca``, the name of the Secret with the CA of the database ``name`` in the control plane.
 
     The ConfigMap that gives clients the CA in each data plane has the same name.
     """
@@ -141,7 +143,10 @@ def get_client_file_name(engine: str, file: str) -> str:
 
 
 def get_ca_risk(fingerprint: str) -> str:
-    """Return the id of the risk that a person accepts to let a database change to the CA with this fingerprint."""
+    """Return the id of the risk that a person accepts to let a database change to the CA with this fingerprint.
+
+    The id is ``tls.new_ca=`` and the first 16 characters of the fingerprint.
+    """
     return f"tls.new_ca={fingerprint[:16]}"
 
 
@@ -174,7 +179,8 @@ def make_objects(database: Database, copies: Iterable[Copy], files: Files, conte
 def list_service_names(namespace: str, services: Iterable[str]) -> list[str]:
     """Return the DNS names under which Pods reach these Services, followed by ``localhost`` and ``127.0.0.1``.
 
-    Programs reach their own Pod under the last two.
+    Each Service gets four names, from ``NAME`` to ``NAME.NAMESPACE.svc.cluster.local``. Programs reach their own Pod
+    under ``localhost`` and ``127.0.0.1``.
     """
     suffixes = ("", f".{namespace}", f".{namespace}.svc", f".{namespace}.svc.cluster.local")
     return [*(service + suffix for service in services for suffix in suffixes), "localhost", "127.0.0.1"]

@@ -21,8 +21,8 @@ _INTERVAL = 600  # seconds between its runs
 def check_operator_tokens(tokens: Mapping[str, Mapping[str, float]], marked: Collection[str]) -> list[Finding]:
     """Return a finding for each token of the operator whose renewal the CronJob has missed twice.
 
-    A token is due for renewal when half of its lifetime is over. ``tokens`` maps each context to ``left`` and
-    ``lifetime`` in seconds. The finding is a warning, or only information if the context is ``marked``.
+    That is so 20 minutes after half of its lifetime is over, or when it has expired. ``tokens`` maps each context to
+    ``left`` and ``lifetime`` in seconds. The finding is a warning, or only information if the context is ``marked``.
     """
     return [
         Finding(
@@ -40,10 +40,10 @@ def check_operator_tokens(tokens: Mapping[str, Mapping[str, float]], marked: Col
 
 
 def is_overdue(token: Mapping[str, float]) -> bool:
-    """Check whether a token, with ``left`` and ``lifetime`` in seconds, has less than a quarter of its life left.
+    """Return whether a token has less than a quarter of its life left, and the CronJob has missed its renewal twice.
 
-    The CronJob must also have missed the token twice, because a token that lasts an hour can get so old between two of
-    its runs.
+    ``token`` has ``left`` and ``lifetime`` in seconds. Two runs are missed 20 minutes after half of the lifetime. That
+    condition is for tokens so short that they get old between two runs.
     """
     return token["left"] < min(OVERDUE_SHARE * token["lifetime"], _find_late(token))
 
@@ -51,7 +51,8 @@ def is_overdue(token: Mapping[str, float]) -> bool:
 def find_overdue_tokens(tokens: Mapping[str, Mapping[str, float]], marked: Collection[str]) -> list[Finding]:
     """Return a failure for ``status`` for each unmarked context whose token is overdue.
 
-    ``tokens`` has the seconds ``left`` and the ``lifetime`` of the operator's token for each context.
+    A token is overdue if less than a quarter of its life is left, and the CronJob has missed it twice. ``tokens`` has
+    the seconds ``left`` and the ``lifetime`` of the operator's token for each context.
     """
     findings = []
     for context, token in tokens.items():

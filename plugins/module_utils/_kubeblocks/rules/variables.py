@@ -60,7 +60,10 @@ def _get_shared_prefix(name: str, known: str) -> str:
 
 
 def _compare(name: str, known: str) -> float:
-    """Return how similar the names of two variables are, from 0 to 1. A prefix that both have does not count."""
+    """Return how similar the names of two variables are, from 0 to 1. A prefix that both have does not count.
+
+    After such a prefix, the same letters in another order give 1, and a name that lacks one word gets at least 0.8.
+    """
     shared = _get_shared_prefix(name, known)
     first = name.removeprefix(shared)
     second = known.removeprefix(shared)

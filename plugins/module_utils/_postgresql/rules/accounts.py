@@ -79,8 +79,9 @@ def complete_passwords(passwords: Mapping[str, str]) -> dict[str, str]:
 def offer_passwords(passwords: Mapping[str, str], new: Mapping[str, str]) -> dict[str, str]:
     """Return the content of the Secret with which a change to the ``new`` passwords begins.
 
-    Each new password that differs from the present one becomes the second password of its account, and the step becomes
-    OFFERED. If none differs, the content stays the same.
+    ``passwords`` is the present content, and ``new`` is by account. Each new password that differs from the present one
+    becomes the second password of its account, and the step becomes OFFERED. If none differs, the content stays the
+    same.
     """
     others = {account + OTHER: password for account, password in new.items() if password != passwords[account]}
     return {**passwords, **others, STEP: OFFERED} if others else dict(passwords)
@@ -154,8 +155,9 @@ def fits_verifier(password: str, verifier: str) -> bool:
 def list_wrong_roles(verifiers: Mapping[str, str], passwords: Mapping[str, str]) -> list[str]:
     """Return those of our roles that cannot log in with their password from the Secret.
 
-    During a change, the second password of a role counts too. ``verifiers`` is a result of ``parse_roles``. A role that
-    ``verifiers`` lacks counts as wrong, so an empty ``verifiers`` gives all roles.
+    ``verifiers`` has the server's SCRAM verifier by role, and ``passwords`` is the content of the Secret. During a
+    change, the second password of a role counts too. A role that ``verifiers`` lacks counts as wrong, so an empty
+    ``verifiers`` gives all roles.
     """
     known = {role: filter(None, map(passwords.get, list_keys([role]))) for role in ROLES}
     return [role for role in ROLES if not any(fits_verifier(each, verifiers.get(role, "")) for each in known[role])]

@@ -47,8 +47,7 @@ _OLD_SECONDS = 2 * DAY
 def is_requested(backup: BackupSettings) -> bool:
     """Return whether the option ``backup`` asks for backups of a PostgreSQL.
 
-    That takes the name of a Secret or a key file, either of which is enough, besides the bucket, because a bucket alone
-    may be meant for etcd.
+    It does if it has a bucket, and also the name of a Secret or a key file. A bucket alone may be meant for etcd.
     """
     return bool(backup.s3 and (backup.s3.secret or backup.key_file))
 
@@ -63,7 +62,11 @@ def check_backup_options(name: str, backup: BackupSettings, key: str, setup: Set
 
 
 def _find_store_problems(backup: BackupSettings, key: str) -> Iterator[Problem]:
-    """Yield the problems of the encryption key, the name of the Secret, the bucket and the schedule."""
+    """Yield the problems of the encryption key, the name of the Secret, the bucket and the schedule.
+
+    ``key`` is the encryption key, which needs 20 printable characters or more. The schedule is the hour and the days to
+    keep. Each problem is a tuple of what is wrong, its impact and its cure.
+    """
     s3 = backup.bucket
     impact = "there would be no backups"
     if len(key) < _KEY_LENGTH or not key.isprintable():
@@ -83,7 +86,11 @@ def _find_store_problems(backup: BackupSettings, key: str) -> Iterator[Problem]:
 
 
 def _find_setup_problems(setup: Setup) -> Iterator[Problem]:
-    """Yield a problem for each parameter that would replace our archiving, and for too little memory."""
+    """Yield a problem for each parameter that would replace our archiving, and for too little memory.
+
+    These parameters are ``archive_mode``, ``archive_command`` and ``archive_library``. A limit of memory must be 512
+    MiB or more. Each problem is a tuple of what is wrong, its impact and its cure.
+    """
     for name in (str(each).lower() for each in setup.parameters):
         if name in ("archive_mode", "archive_command", "archive_library"):
             cure = "Remove it. To use a tool of your own, set postgresql_backup_s3 to {}"
@@ -97,7 +104,8 @@ def _find_setup_problems(setup: Setup) -> Iterator[Problem]:
 def get_folder(backup: BackupSettings, key: str) -> str:
     """Return the folder in the bucket for the database ``key``, which is ``namespace/name``.
 
-    The folder has one archive for each database that has had this name.
+    The folder is ``postgresql/namespace/name`` after the prefix. It has one archive for each database that has had this
+    name.
     """
     return f"{backup.bucket.prefix}postgresql/{key}"
 
@@ -216,9 +224,10 @@ def check_store_changes(key: str, existing: Setup, requested: Setup) -> list[Fin
     """Return the risks of changes that end, delete or abandon backups.
 
     The risks are that backups are turned off, are kept for fewer days, or move to another place. There are none for a
-    database that has never had backups. An older checkout is enough for such changes, or a variable that was meant for
-    etcd or for another PostgreSQL. Each id counts once, so one that stays in an inventory accepts nothing later, and
-    nothing in another installation.
+    database that has never had backups. Each id holds for one change of the database ``key``, so one that stays in an
+    inventory accepts nothing later.
+
+    Such changes happen by mistake, through an older checkout or a variable that was meant for another database.
     """
     if not existing.backup_place or not (requested.backup_image or existing.backup_image):
         return []
@@ -240,7 +249,8 @@ def _check_retention(key: str, existing: Setup, requested: Setup, change_id: str
     """Return a list with one risk if backups would be kept for fewer days than before, or else an empty list.
 
     The requested days are compared with the present ones, and with those that the requested place has had before. 0
-    keeps all. The present days count after a move too, because another address can lead to the same bucket.
+    keeps all. The present days count after a move too, because another address can lead to the same bucket. ``key`` is
+    the ``namespace/name`` of the database, and ``change_id`` ends the id of the risk.
     """
     former = existing.backup_former_days.get(requested.backup_place, existing.backup_keep_days)
     before = max(existing.backup_keep_days, former, key=lambda days: days or math.inf)
@@ -292,7 +302,7 @@ def describe_archives(archives: Mapping[str, Any]) -> list[tuple[str, str, str, 
 
 
 def get_archive_name(folder: str) -> str:
-    """Return the name of the archive in this folder, as restore_backup takes it."""
+    """Return the last part of the path ``folder``, which is the name of its archive as restore_backup takes it."""
     return make_line(folder.rpartition("/")[2])
 
 
@@ -444,7 +454,10 @@ def check_backups(key: str, members: Mapping[str, Archiving]) -> list[Finding]:
 
 
 def _describe_age(name: str, seconds: float | None) -> str:
-    """Return a phrase such as ``last base backup 30 s ago``, or say that none is known."""
+    """Return a phrase such as ``last base backup 30 s ago``, or say that none is known.
+
+    ``name`` is the event, such as ``base backup``, and ``seconds`` is its age. None gives ``no base backup is known``.
+    """
     if seconds is None:
         return f"no {name} is known"
     return f"last {name} {f'{seconds:.0f} s' if seconds < 120 else describe_duration(seconds)} ago"

@@ -139,7 +139,8 @@ class ObservedMember:
     def compare(self, setup: Setup) -> Differences:
         """Return how the parameters that the server runs with differ from those of this setup.
 
-        There are no differences if the server has not answered.
+        The result names the parameters that wait for a ``restart``, those of them that are ``lowered`` limits, and
+        those that are ``overridden``, as by ALTER SYSTEM. There are no differences if the server has not answered.
         """
         return compare(setup.values, self.settings) if self.settings else Differences()
 
@@ -201,7 +202,10 @@ class Members:
         return [each.pod for each in reports if each.is_read_only]
 
     def find_problems(self) -> list[str]:
-        """Return a line for each reason why the members outside marked clusters are not one healthy database."""
+        """Return a line for each reason why the members outside marked clusters are not one healthy database.
+
+        The list is empty if there is one primary, and each other member could take its place. No member is asked again.
+        """
         return find_member_problems(self.samples, MEMBERS, len(self.marked))
 
 
@@ -296,7 +300,8 @@ def find_home_obstacle(members: Members, pod: str, *, is_cordoned: bool, is_move
     """Return why the primary should not move to the member ``pod`` now, or an empty string if it should.
 
     ``is_cordoned`` says that the node of that member is cordoned. ``is_moved_away`` says that a person has moved the
-    primary away from its home with a switchover.
+    primary away from its home with a switchover. Both are obstacles, and so are a marked cluster, a paused Patroni, a
+    missing primary, and a member that has not caught up. Only the first obstacle is returned.
     """
     member = members.by_pod.get(pod)
     obstacles = {
@@ -330,12 +335,13 @@ def find_data_obstacle(
 ) -> str:
     """Return why the member ``pod`` must keep its data, or an empty string if the others have all its commits.
 
-    ``earlier`` and ``now`` are reports by Pod. The earlier reports must have been read after the member had stopped.
-    The primary of the latest vote has all commits, and there is no later vote without one of the two other members. So
-    the replica has all commits too, when it has replayed what the primary had in the earlier reports.
+    The others have them if one is the elected primary, without damaged pages, and the other has replayed what that
+    primary had in ``earlier``. The primary alone is enough if it has gone on alone, or if ``accepted`` has the id from
+    ``offer_one_copy``. ``earlier`` and ``now`` are reports by Pod, and the earlier ones must have been read after the
+    member had stopped.
 
-    The primary alone is enough if it has gone on alone, or if ``accepted`` has the id from ``offer_one_copy``. A
-    primary with damaged pages is never enough.
+    This is safe because the primary of the latest vote has all commits, and there is no later vote without one of the
+    two other members.
     """
     others = [each for name, each in now.items() if name != pod and each.guard]
     primary = next((each for each in others if each.is_primary and each.is_healthy), None)
@@ -386,7 +392,11 @@ def offer_one_copy(pod: str, reports: Mapping[str, Report]) -> str:
 
 
 def _find_replica_obstacle(primary: Report, others: Sequence[Report], lsn: int) -> str:
-    """Return why the third member lacks the primary's WAL up to ``lsn``, or an empty string if it has it."""
+    """Return why the third member lacks the primary's WAL up to ``lsn``, or an empty string if it has it.
+
+    ``others`` are the reports without that of the member whose data is to be deleted. The third member must stream from
+    the primary, confirm its commits, have its timeline and vote, and have replayed up to ``lsn``, which must not be 0.
+    """
     replica = next((each for each in others if each.pod in primary.confirming and each.is_streaming), None)
     if replica is None or replica.guard is None:
         return f"the third member does not stream from {primary.pod}"

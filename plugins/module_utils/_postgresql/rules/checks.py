@@ -48,7 +48,8 @@ _MOVE = (
 def check_quantities(name: str, setup: Setup) -> list[Finding]:
     """Return a refusal for each invalid volume size or resource in a setup.
 
-    This check comes first, because the parameters are computed from these quantities.
+    ``name`` is that of the database, and is the subject of the refusals. This check comes first, because the parameters
+    are computed from these quantities.
     """
     problems = _find_resource_problems(setup.resources, "postgresql_resources", _LEAST_MEMORY)
     problems += _find_resource_problems(setup.proxy_resources, "postgresql_proxy_resources", _LEAST_PROXY_MEMORY)
@@ -60,7 +61,8 @@ def check_quantities(name: str, setup: Setup) -> list[Finding]:
 def check_options(name: str, setup: Setup) -> list[Finding]:
     """Return a refusal for each invalid name, parameter, volume size, pool size or timeout of a PostgreSQL.
 
-    ``check_quantities`` must have accepted the setup.
+    ``name`` is that of the database, and may have up to 30 small letters, digits and dashes. A volume needs 1Gi or
+    more. The quantities in the setup must be valid, as ``check_quantities`` ensures.
     """
     problems = [*find_refused(setup.parameters)]
     volume = parse_size(setup.storage)
@@ -197,9 +199,10 @@ def check_unknown_use(before: Mapping[str, str], values: Mapping[str, str], unan
 
 
 def check_marks(database: Database, marked: Sequence[str]) -> list[Finding]:
-    """Return a refusal of a change that needs new Pods or volumes, if ``marked`` has any context.
+    """Return a list with one refusal if ``marked`` has any context, and otherwise an empty list.
 
-    The caller decides whether the change needs them.
+    The refusal says that the members cannot get new Pods or volumes while a cluster is marked. Call this only for a
+    change that needs them.
     """
     impact = "its members need new Pods or volumes, and one more member away would stop writes"
     cure = "Run failback first. Until then, use the earlier inventory and the earlier version of this collection"
@@ -279,7 +282,7 @@ def check_etcd_layout(
 
 
 def _parse_version(text: str) -> tuple[int, ...]:
-    """Return the first three numbers in a version, or fewer if it has fewer."""
+    """Return the first three numbers in a version, such as ``(3, 5, 21)`` for ``v3.5.21``, or fewer if it has fewer."""
     return tuple(int(part) for part in re.findall(r"\d{1,9}", text)[:3])
 
 
@@ -292,7 +295,8 @@ def get_etcd_version(cluster: Mapping[str, Any] | None) -> str:
 def check_etcd_version(setup: Setup, version: str) -> list[Finding]:
     """Return a refusal if the Patroni of this setup is not known to work with this version of etcd.
 
-    There is no finding if either version is unknown.
+    Only etcd 3.5 and 3.6 are accepted, and from 3.5.28 and 3.6.9 on only with Patroni 4.1.1 or newer. There is no
+    finding if either version is unknown.
     """
     etcd = _parse_version(version)
     patroni = _parse_version(setup.patroni)

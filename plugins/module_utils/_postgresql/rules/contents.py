@@ -107,7 +107,10 @@ class Declared:
 
 
 def _make_word(name: str) -> str:
-    """Replace each character of a name that cannot be in the id of a risk with an underscore."""
+    """Replace each character of a name that cannot be in the id of a risk with an underscore.
+
+    ASCII letters, digits, underscores and dashes stay, so ``my db.1`` becomes ``my_db_1``.
+    """
     return re.sub(r"[^\w-]", "_", name, flags=re.ASCII)
 
 
@@ -146,8 +149,9 @@ def plan_owner(database: Declared, users: Sequence[Entry]) -> Iterator[Step]:
 def find_template_risk(database: Declared) -> Finding | None:
     """Return the risk that a new SQL database gets the code of other teams from its template, or None.
 
-    Once the database has been created, it is checked in place of the template, because a team can change the template
-    until the last moment.
+    There is a risk if a user other than a superuser or the intended owner owns the template, or objects in it. Once the
+    database has been created, it is checked in place of the template, because a team can change the template until the
+    last moment.
     """
     source = database.name if database.row else database.entry["template"]
     teams = database.catalog.list_teams(source, besides=database.entry["owner"])
@@ -204,8 +208,8 @@ def plan_untrusted_extensions(database: Declared, contents: Contents) -> Iterato
     """Yield a step for each missing extension that is not trusted, which creates it as the superuser.
 
     Unless only superusers can have objects in the SQL database, each step has a risk, whose acceptance counts for one
-    attempt. In the SQL database postgres, pg_stat_statements can count as missing although the entry does not name it:
-    see ``_list_missing``.
+    attempt. Missing are the extensions that the entry asks for and ``contents`` lacks. While only superusers can have
+    objects in it, the SQL database postgres also gets pg_stat_statements without being asked.
     """
     for extension in _list_missing(database, contents)[1]:
         line = f"create extension {show(extension)} in {show(database.name)}"
@@ -221,7 +225,10 @@ def plan_untrusted_extensions(database: Declared, contents: Contents) -> Iterato
 
 
 def _make_extension_risk(database: Declared, extension: str, attempt: int) -> Finding:
-    """Return the risk of one attempt to create an untrusted extension where teams can have objects."""
+    """Return the risk of one attempt to create an untrusted extension where teams can have objects.
+
+    ``attempt`` counts from 1 and is a part of the id, so that an acceptance does not hold for the next attempt.
+    """
     return Finding(
         f"postgresql.extension={database.id}:{_make_word(extension)}.{attempt}",
         database.key,
@@ -313,7 +320,11 @@ def _describe_tables(count: int) -> str:
 
 
 def _make_drop_risk(database: Declared, risk_id: str, subject: str, data: str) -> Finding | None:
-    """Return the risk of dropping ``subject`` with the ``data`` that it has, or None if ``data`` is empty."""
+    """Return the risk of dropping ``subject`` with the ``data`` that it has, or None if ``data`` is empty.
+
+    Both are phrases, such as ``database shop`` and ``3 tables``. The id is ``postgresql.drop=`` followed by
+    ``risk_id``.
+    """
     if not data:
         return None
     return Finding(

@@ -33,7 +33,11 @@ def is_alone(primary: Report) -> bool:
 
 
 def _explain_missing_primary(others: Members, old: Collection[str]) -> str:
-    """Return why none of the other members is the primary, and what a person can do about that."""
+    """Return why none of the other members is the primary, and what a person can do about that.
+
+    The text says that an old member is still the primary if one of the ``others`` names a Pod in ``old`` as its leader.
+    Otherwise it says that no member is the primary.
+    """
     if any(each.leader in old for each in others.reports.values()):
         return "the old member is still the primary. Stop it, or cut its cluster off from the others"
     return "no member is the primary. Run status. If two members are lost, run restore"
@@ -44,6 +48,9 @@ def find_obstacle(others: Members, old: Collection[str], marked: Collection[str]
 
     ``others`` are the members in the clusters that were not replaced, and ``old`` are the names of the old members.
     ``marked`` are the marked contexts that have a member and were not replaced.
+
+    One of the others must be the primary, and none may be evicted. Unless that primary goes on alone, ``marked`` must
+    also be empty, and a replica that is not old must confirm commits.
     """
     primary = others.primary.report if others.primary else None
     if primary is None:

@@ -95,10 +95,11 @@ def get_secret_name(database: Database, user: str) -> str:
 
 
 def make_secrets(database: Database, user: str, login: Login, authorities: str) -> list[dict[str, Any]]:
-    """Return the Secret with a user's login for each of its namespaces, or none if it has no SQL database yet.
+    """Return the Secret with a user's login for each of its namespaces, or an empty list if it has no SQL database.
 
-    ``authorities`` are the CA certificates that clients must trust. The Secrets are the same in each data plane,
-    because each data plane has the Service that they name.
+    Its keys are ``username``, ``password``, ``host``, ``port``, ``dbname``, ``uri`` and ``ca.crt``. ``authorities`` are
+    the CA certificates that clients must trust. The Secrets are the same in each data plane, because each data plane
+    has the Service that they name.
     """
     host = f"{database.name}.{database.namespace}.svc"
     name = get_secret_name(database, user)

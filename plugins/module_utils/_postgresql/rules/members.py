@@ -116,12 +116,15 @@ class Report:
 
 
 def list_closed_ports(answer: MemberReport) -> list[int]:
-    """Return the ports of the local proxies on which a member has not reached the primary: 5432, 6432, or both."""
+    """Return the ports of the local proxies on which a member has not reached the primary: 5432, 6432, or both.
+
+    The list is empty if the member has reached it on both. A port that was not tried counts as closed.
+    """
     return [port for port in (PORT, POOL_PORT) if port not in answer.open_ports]
 
 
 def parse_report(pod: str, answer: MemberReport) -> Report | None:
-    """Interpret what the member ``pod`` has reported.
+    """Return the ``Report`` that combines what Patroni, the guard and the server of ``pod`` have said in ``answer``.
 
     Returns None if neither Patroni nor the guard has responded, or if an answer is invalid.
     """
@@ -153,9 +156,10 @@ def parse_report(pod: str, answer: MemberReport) -> Report | None:
 def parse_state(pod: str, answer: MemberReport) -> MemberState | None:
     """Return the state of the member ``pod`` with its sizes and the expiry of its certificates.
 
-    The keys are those of ``make_state``, and, as far as they are known, ``free`` and ``capacity`` of the volume and
-    ``size`` of all SQL databases in bytes, and ``expires`` and ``overdue`` in seconds since the epoch. Returns None if
-    neither Patroni nor the guard has responded, or if an answer is invalid.
+    The key ``linearizable`` says whether the member is healthy, ``role`` is a phrase for people, and ``report`` is its
+    ``Report``. Besides the other keys of ``make_state``, there are, as far as they are known, ``free`` and ``capacity``
+    of the volume and ``size`` of all SQL databases in bytes, and ``expires`` and ``overdue`` in seconds since the
+    epoch. Returns None if neither Patroni nor the guard has responded, or if an answer is invalid.
     """
     report = parse_report(pod, answer)
     if report is None:
@@ -170,7 +174,11 @@ def parse_state(pod: str, answer: MemberReport) -> MemberState | None:
 
 
 def _parse_patroni(pod: str, own: Mapping[str, Any], cluster: Mapping[str, Any], settings: Mapping[str, Any]) -> Report:
-    """Return a report from the answers of Patroni's paths ``/patroni``, ``/cluster`` and ``/config``."""
+    """Return a report from the answers of Patroni's paths ``/patroni``, ``/cluster`` and ``/config``.
+
+    ``own``, ``cluster`` and ``settings`` are these answers in this order, as parsed JSON. A malformed answer raises an
+    error, such as KeyError.
+    """
     listed = {each["name"]: each for each in cluster.get("members", []) if each["name"] in list_siblings(pod)}
     is_primary = own["state"] == "running" and own["role"] == "primary"
     leader = next((name for name, each in listed.items() if each["role"] == "leader"), "")
@@ -230,7 +238,8 @@ def _add_server(report: Report, answer: Mapping[str, Any]) -> Report:
 def clean_text(text: str) -> str:
     """Return at most 63 characters of a member's text, with a question mark for each unusual character.
 
-    The text goes into messages, in which a member must not be able to put commands or lines of its own.
+    Letters, digits, underscores, spaces, dots and dashes stay. The text goes into messages, in which a member must not
+    be able to put commands or lines of its own.
     """
     return re.sub(r"[^\w .-]", "?", text)[:63]
 
@@ -292,7 +301,8 @@ def _describe_role(report: Report) -> str:
 def parse_view(output: str) -> MemberView:
     """Return what a member sees of the other members and the API servers, from the output of its probe.
 
-    The view also says whether the member itself works, and whether it knows a leader. If the output has no report that
+    The key ``api`` says by context whether the API server responds, and ``peers`` says that by member. ``reads`` says
+    whether the member itself works, and ``by_quorum`` whether it also knows a leader. If the output has no report that
     can be read, the view still has all its keys, with empty or false values.
     """
     answer = MemberReport()

@@ -278,7 +278,10 @@ def make_files(database: Database, purpose: str, files: Mapping[str, str]) -> di
 
 
 def make_volume(name: str, config_map: Mapping[str, Any]) -> dict[str, Any]:
-    """Return a Pod volume that provides the files of a ConfigMap from ``make_files`` as executable files."""
+    """Return a Pod volume that provides the files of a ConfigMap from ``make_files`` as executable files.
+
+    ``name`` is that of the volume, and ``config_map`` is the whole manifest. The files get their relative paths back.
+    """
     items = [{"key": key, "path": key.replace(_SLASH, "/")} for key in sorted(config_map["data"])]
     return {"name": name, "configMap": {"name": config_map["metadata"]["name"], "defaultMode": 0o555, "items": items}}
 
@@ -352,7 +355,10 @@ def make_named_secret(database: Database, name: str, texts: Mapping[str, str]) -
 
 
 def make_passwords_volume(database: Database, accounts: Iterable[str]) -> dict[str, Any]:
-    """Return a Pod volume that provides only the passwords of these accounts, from the Secret with all of them."""
+    """Return a Pod volume that provides only the passwords of these accounts, from the Secret with all of them.
+
+    Each account has two files, such as ``pooler`` and ``pooler.other``. The second is for a change of its password.
+    """
     volume = _make_secret_volume("passwords", get_secret_name(database))
     volume["secret"]["items"] = [{"key": key, "path": key} for key in list_keys(accounts)]
     return volume

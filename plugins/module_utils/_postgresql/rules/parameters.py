@@ -129,7 +129,9 @@ def make_parameters(
 def _add_libraries(requested: str, extensions: Collection[str]) -> str:
     """Return ``shared_preload_libraries`` with pg_stat_statements and the libraries of these extensions.
 
-    citus must be the first library, and pg_stat_kcache must come after pg_stat_statements.
+    ``requested`` is the value from the inventory, whose libraries stay. It and the result are separated by commas. Only
+    the extensions that must be preloaded add a library. citus must be the first library, and pg_stat_kcache must come
+    after pg_stat_statements.
     """
     own = [name.strip() for name in requested.split(",") if name.strip()]
     libraries = dict.fromkeys([STATISTICS, *own, *(name for name in _PRELOADED if name in extensions)])
@@ -155,8 +157,9 @@ def _format_value(value: Any) -> str:
 def find_refused(requested: Mapping[str, Any]) -> Iterator[Problem]:
     """Yield a problem for each requested parameter that is malformed, reserved, unsafe or harmful.
 
-    A trial would not find these problems, because PostgreSQL would accept the parameter, or could not even be asked
-    about it.
+    Examples are ``port``, which this collection sets, and ``fsync: off``. Each problem is a tuple of what is wrong, its
+    impact and its cure. A trial would not find these problems, because PostgreSQL would accept the parameter, or could
+    not even be asked about it.
     """
     names = [str(name).lower() for name in requested]
     for name, value in zip(names, requested.values(), strict=True):

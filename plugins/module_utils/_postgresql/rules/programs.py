@@ -51,6 +51,7 @@ WRAPPERS = {name: str(places.PROGRAMS / f"guarded-{name}") for name in wrappers.
 def make_command(module: ModuleType, *arguments: str) -> list[str]:
     """Return the command that runs a module of the package ``_guard`` with these arguments.
 
+    ``module`` is the imported module, and the result is ``python3 -m``, its name and the arguments, as a list of words.
     The command only works in a container that has the file of that module.
     """
     return ["python3", "-m", f"{places.PROGRAMS.name}.{_get_name(module)}", *arguments]

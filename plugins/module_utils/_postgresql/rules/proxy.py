@@ -122,8 +122,10 @@ def make_external_services(database: Database, context: str, exposure: Exposure)
 def render_urls(endpoints: Sequence[Mapping[str, Any]], settings: RenderSettings) -> str:
     """Return the connection strings of a PostgreSQL as assignments to shell variables, without a password.
 
-    There are URLs for writes, reads and the pool through the local proxy, for the members themselves, and for the
-    ``endpoints`` outside the clusters. If the settings have a folder for certificates, ``PGSSLROOTCERT`` is set too.
+    The result has one assignment in each line. POSTGRESQL_URL, POSTGRESQL_READ_URL and POSTGRESQL_POOL_URL lead to the
+    local proxy, and POSTGRESQL_MEMBERS_URL to the members themselves. POSTGRESQL_EXTERNAL_URL has the ``endpoints``
+    whose ``host`` does not end with ``.svc``, if there are any. If the settings have a folder for certificates,
+    PGSSLROOTCERT is set and exported too.
     """
     local = f"{settings.name}.{settings.namespace}.svc"
     members = [
@@ -198,7 +200,10 @@ def _make_deployment(
 
 
 def _make_service_spec(database: Database, context: str) -> dict[str, Any]:
-    """Return the spec of a Service for the proxies, with the port of the pool only beside a member."""
+    """Return the spec of a Service for the proxies, with the port of the pool only beside a member.
+
+    It always has 5432 for writes and 5433 for reads. It has 6432 for the pool if a member runs in ``context``.
+    """
     ports = {"write": PORT, "read": READ_PORT} | ({"pool": POOL_PORT} if database.members_in(context) else {})
     return {"selector": {LABEL: database.name}, "ports": make_ports(ports)}
 

@@ -178,7 +178,9 @@ def configure_haproxy(database: Database, context: str) -> str:
 def _make_backend(primary: str, addresses: Mapping[str, str]) -> str:
     """Return the HAProxy backend for the sessions of one member, which end when another member is the primary.
 
-    HAProxy can only end the sessions of a backup server in that way, so this member is the backup for the others.
+    The result is a section of ``haproxy.cfg`` for the Pod ``primary``. ``addresses`` has the beginning of the line
+    ``server`` of each member, by Pod. HAProxy can only end the sessions of a backup server in that way, so this member
+    is the backup for the others.
     """
     lines = [f"backend {primary}", f"  {addresses[primary]} backup"]
     for pod, address in addresses.items():

@@ -24,7 +24,7 @@ _FULL = 2**25  # bytes; with less, there is no room for the next two files of th
 
 
 def _is_full(member: ObservedMember) -> bool:
-    """Return whether a member's volume is known to have no room for the next two WAL files."""
+    """Return whether a member's volume is known to have less than 32 MiB free, the room for the next two WAL files."""
     return member.sample is not None and member.sample.get("free", _FULL) < _FULL
 
 
@@ -52,9 +52,10 @@ def may_go_on(members: Members) -> bool:
 def choose_cure(pod: str, history: Sequence[Members], *, is_named: bool) -> tuple[str, str]:
     """Return the cure that the member ``pod`` needs and the reason, or two empty strings if it needs none.
 
-    The cure is NEW_POD, NEW_COPY or NEW_VOLUME. A member that still makes progress by itself gets none, unless it is
-    named and has a problem with its volume. ``history`` has several readings of all members, with the latest last.
-    ``is_named`` says that a person has asked for a new volume for this member, and only then is NEW_VOLUME chosen.
+    The cure is NEW_POD for a member that does not run or has stopped replaying, and NEW_COPY for one that cannot start
+    or follow with its data. It is NEW_VOLUME only with ``is_named``, which says that a person has asked for that, and
+    only if the member does not work or has a problem with its volume. Apart from such a problem, a member that works or
+    makes progress gets no cure. ``history`` has several readings of all members, with the latest last.
     """
     states = [each.by_pod[pod] for each in history]
     now = states[-1]
@@ -83,7 +84,11 @@ def _find_volume_problem(member: ObservedMember, members: Members) -> str:
 
 
 def _choose_for_standby(states: Sequence[ObservedMember], members: Members) -> tuple[str, str]:
-    """Return the cure and its reason for an unhealthy member whose guard answers, or two empty strings."""
+    """Return the cure and its reason for an unhealthy member whose guard answers, or two empty strings.
+
+    The cure is NEW_POD if the member streams without replaying, and NEW_COPY if it cannot start or follow the primary
+    with its data. ``states`` are the readings of this member, and ``members`` is the latest reading of all.
+    """
     if _has_stopped_replaying(states, members):
         return NEW_POD, "it does not replay the WAL that it has"
     reason = _find_data_problem(states, members)
@@ -133,7 +138,11 @@ def rank_cure(member: ObservedMember, cure: str) -> tuple[bool, int]:
 
 
 def _is_waiting(states: Sequence[ObservedMember]) -> bool:
-    """Return whether a member has got a new volume already, and waits for the others or copies their data."""
+    """Return whether a member has got a new volume already, and waits for the others or copies their data.
+
+    In the last of the readings ``states``, it must have no data and no failed copy. It copies if its free space has
+    changed during the readings, and it waits if it has no vote and does not hear both other members.
+    """
     sizes = {each.sample.get("free") for each in states if each.sample}
     report = states[-1].report
     if not (report and report.guard and report.guard.role == EMPTY) or report.copy_error:
@@ -155,7 +164,9 @@ def _is_catching_up(states: Sequence[ObservedMember]) -> bool:
 def _find_data_problem(states: Sequence[ObservedMember], members: Members) -> str:
     """Return why a member needs a new copy of the data, or an empty string.
 
-    The result is empty if the member makes progress, or does not hear a primary.
+    The reasons are data without a vote, a volume that stays full, and no progress during ``states``, which are the
+    readings of this member. The result is empty if the member has no data, confirms commits, or does not hear a
+    primary.
     """
     report = states[-1].report
     primary = members.primary
@@ -173,7 +184,11 @@ def _find_data_problem(states: Sequence[ObservedMember], members: Members) -> st
 
 
 def _find_standstill(states: Sequence[ObservedMember], roles: set[str]) -> str:
-    """Return why a member has made no progress during these readings, or an empty string if that is not certain."""
+    """Return why a member has made no progress during these readings, or an empty string if that is not certain.
+
+    The reasons are that PostgreSQL does not start, that it keeps waiting for the same WAL file, and that a standby
+    replays nothing. ``roles`` are all roles that the member's guard has reported in ``states``.
+    """
     # On a busy node, Patroni may not have tried yet. And after one stop, it may be in a long recovery.
     has_tried = bool(states[0].report and states[0].report.scope) or any(each.is_refused for each in states)
     if has_tried and STOPPED in {each.role for each in states[len(states) // 2 :]} and STANDBY not in roles:
@@ -185,7 +200,7 @@ def _find_standstill(states: Sequence[ObservedMember], roles: set[str]) -> str:
 
 
 def _keeps_its_position(states: Sequence[ObservedMember]) -> bool:
-    """Return whether a standby has replayed nothing during these readings.
+    """Return whether a standby has reported one and the same WAL position throughout these readings.
 
     Only the readings in which the member is a standby count. The result is False if none of them has a WAL position, or
     if there is a single answer among timeouts.

@@ -158,6 +158,9 @@ def make_database_change(name: str, *statements: str) -> list[str]:
 def _make_transaction(row: str, statements: Sequence[str]) -> list[str]:
     """Return a transaction that first locks a row of a system catalog, and then runs these statements.
 
+    ``row`` is the SQL after FROM, such as ``pg_authid WHERE rolname = 'shop'``. The result is a list of statements from
+    BEGIN to COMMIT.
+
     ALTER and REVOKE fail if another transaction commits a change of their row while they wait. A team that did that
     again and again would keep a password or a right. The lock waits instead, and _guard/commands.py ends what blocks
     it.
@@ -183,7 +186,10 @@ def list_extensions(database: Entry) -> list[Entry]:
 
 
 def list_databases_of(user: Entry, databases: Sequence[Entry]) -> list[str]:
-    """Return the SQL databases that the inventory gives to a user: first those it owns, then those it lists."""
+    """Return the SQL databases that the inventory gives to a user: first those it owns, then those it lists.
+
+    The result has names, each once. ``user`` is its entry, and ``databases`` are the entries of all SQL databases.
+    """
     own = [name for name, each in select(databases).items() if each["owner"] == user["name"]]
     return [*dict.fromkeys([*own, *user["databases"]])]
 
@@ -194,7 +200,11 @@ def _parse_flags(user: Entry) -> list[str]:
 
 
 def find_refused_entries(users: Sequence[Entry], databases: Sequence[Entry]) -> Iterator[Problem]:
-    """Yield each problem in the entries of users and SQL databases that can be seen without a server."""
+    """Yield each problem in the entries of users and SQL databases that can be seen without a server.
+
+    Examples are a name that is there twice, a password that is a hash, and an owner that is to be dropped. Each problem
+    is a tuple of what is wrong, its impact and its cure.
+    """
     for variable, entries in (("postgresql_users", users), ("postgresql_databases", databases)):
         for name, count in Counter(each["name"] for each in entries).items():
             if count > 1 or not 0 < len(name.encode()) <= _MAX_NAME or "\0" in name or name == "pgbouncer":
@@ -230,7 +240,11 @@ def find_refused_renewals(users: Sequence[Entry], names: Sequence[str]) -> Itera
 
 
 def _find_user_problems(user: Entry, databases: Sequence[Entry]) -> Iterator[str]:
-    """Yield a phrase for each mistake in the entry of one user."""
+    """Yield a phrase for each mistake in the entry of one user.
+
+    The mistakes are an empty or hashed password, a reserved name, an unknown flag, an invalid namespace, a SQL database
+    that ``databases`` does not provide, and anything but a password for one of our own accounts.
+    """
     name = user["name"]
     password = user["password"]
     if password is not None and (not password or "\0" in password):
@@ -254,7 +268,11 @@ def _find_user_problems(user: Entry, databases: Sequence[Entry]) -> Iterator[str
 
 
 def _find_access_problems(user: Entry, databases: Sequence[Entry]) -> Iterator[str]:
-    """Yield a phrase for each SQL database of a user or of its Secret that the inventory does not provide."""
+    """Yield a phrase for each way in which the entry of a user does not fit the entries of the SQL databases.
+
+    The user lists a SQL database that is neither in ``databases`` nor postgres, wants a Secret without having a SQL
+    database, or has a ``secret_database`` that it neither owns nor lists.
+    """
     meant = list_databases_of(user, databases)
     if unknown := sorted({*user["databases"]} - {"postgres", *select(databases)}):
         yield f"its database {show(unknown[0])} is not in postgresql_databases"
@@ -265,7 +283,11 @@ def _find_access_problems(user: Entry, databases: Sequence[Entry]) -> Iterator[s
 
 
 def _find_database_problems(database: Entry, absent_users: Mapping[str, Entry]) -> Iterator[str]:
-    """Yield a phrase for each mistake in the entry of one SQL database."""
+    """Yield a phrase for each mistake in the entry of one SQL database.
+
+    The mistakes are an entry for template0 or template1, an owner or the state absent for postgres, an owner who is in
+    ``absent_users`` and so is to be dropped, and a malformed extension.
+    """
     if database["name"] in _OWN_DATABASES[1:] or (
         database["name"] == "postgres" and (database["state"] == ABSENT or database["owner"])
     ):
@@ -347,7 +369,11 @@ def make_lockout_query(name: str) -> str:
 
 
 def make_unlock_risk(key: str, name: str, catalog: Catalog, pods: Sequence[str]) -> Finding:
-    """Return the risk of giving LOGIN back while these members of the PostgreSQL ``key`` may have old sessions."""
+    """Return the risk of giving LOGIN back while these members of the PostgreSQL ``key`` may have old sessions.
+
+    ``name`` is the user who is to get LOGIN, and ``pods`` are those members. An acceptance does not hold once the role
+    has changed again.
+    """
     version = catalog.roles[name]["version"]  # of its row, so the id does not hold after the next NOLOGIN
     return Finding(
         f"postgresql.unlock={key}:{make_id(f'{name} {version} {pods}')[:8]}",
@@ -428,9 +454,9 @@ def make_grant(name: str, user: str) -> str:
 def plan_rights(name: str, users: Sequence[Entry], databases: Sequence[Entry], catalog: Catalog) -> Iterator[Step]:
     """Yield the steps that grant and revoke the right to connect to one SQL database, as the inventory says.
 
-    PostgreSQL lets everybody connect to a new database. That ends when the inventory has a user, or declares this
-    database and it is not ``postgres``. The users that were made with SQL keep what they had. The sessions of users who
-    lose the right are ended.
+    A user in ``users`` may connect if it owns or lists the SQL database ``name``. Otherwise it loses the right, and its
+    sessions are ended. PUBLIC loses the right as soon as the inventory has a user, or declares this database and it is
+    not ``postgres``. The users that were made with SQL then get the right themselves, so that they keep what they had.
     """
     declared = {each["name"] for each in users} | {*ROLES}
     existing = catalog.databases[name]
@@ -454,7 +480,9 @@ def plan_rights(name: str, users: Sequence[Entry], databases: Sequence[Entry], c
 def _revoke(name: str, database: Entry, users: Sequence[str]) -> Iterator[str]:
     """Yield the statements that take the right to connect to a SQL database away from these users.
 
-    Only its grantor can take a right back. The newest grant goes first, since it can depend on an older one.
+    ``database`` is what the catalog has about the SQL database ``name``, with its ``grants``. Only its grantor can take
+    a right back, so each REVOKE stands between SET ROLE and RESET ROLE. The newest grant goes first, since it can
+    depend on an older one.
     """
     for user, grantor in reversed(database["grants"]):
         if user in users:

@@ -134,8 +134,9 @@ def _select_different(observed: Mapping[str, Any], desired: Mapping[str, Any]) -
 def list_foreign_settings(observed: Mapping[str, Any]) -> list[str]:
     """Return the names of Patroni's settings that differ from ours in a way that no inventory can ask for.
 
-    A name can have a section, as in ``postgresql.pg_hba``. An empty ``observed`` means that the settings are unknown,
-    and gives an empty list.
+    These are all missing, changed or additional keys, except for the parameters, the failover time, ``pause`` and
+    ``slots``. A name can have a section, as in ``postgresql.pg_hba``. An empty ``observed`` means that the settings are
+    unknown, and gives an empty list.
     """
     own = make_settings(get_parameters(observed), observed.get(FAILOVER_SECONDS, 0))
     patch = make_patch(observed, own) if observed else {}
@@ -178,7 +179,8 @@ def make_settings_id(settings: Mapping[str, Any]) -> str:
 def make_bootstrap(settings: Mapping[str, Any], *, is_restored: bool) -> dict[str, Any]:
     """Return the section ``bootstrap`` of Patroni's file, which only counts when the database is created.
 
-    With ``is_restored``, Patroni runs _guard/backup/recovery.py instead of ``initdb``.
+    ``settings`` is Patroni's first dynamic configuration, and goes under ``dcs``. With ``is_restored``, Patroni runs
+    _guard/backup/recovery.py instead of ``initdb``.
     """
     if is_restored:
         method = {"command": shlex.join(make_command(recovery)), "no_params": True}
@@ -224,7 +226,8 @@ def make_configuration(version: int, pod: str) -> dict[str, Any]:
 def make_guard_request(method: str, path: str) -> list[str]:
     """Return a curl command that sends a request to the guard, from inside the container of its member.
 
-    The command is a list of words, and is not run here. It fails unless the guard agrees.
+    ``method`` and ``path`` are such as ``POST`` and ``promote``, without a leading slash. The command is a list of
+    words, and is not run here. It fails unless the guard agrees.
     """
     options = ["-s", "--fail", "--noproxy", "*", "--unix-socket", str(GUARD_SOCKET), "--request", method]
     return ["curl", *options, f"http://guard/{path}"]

@@ -43,7 +43,11 @@ def has_logical_slots(slots: Sequence[Entry]) -> bool:
 
 
 def _describe(slot: Entry) -> dict[str, Any]:
-    """Return a slot of the inventory as Patroni's configuration has it, with our own key ``declared``."""
+    """Return a slot of the inventory as Patroni's configuration has it, with our own key ``declared``.
+
+    A slot that names a SQL database gets the ``type`` logical, its ``database`` and its ``plugin``. Any other gets the
+    ``type`` physical. The name is not in the result.
+    """
     logical = {"type": "logical", "database": slot["database"], "plugin": slot["plugin"]}
     return {**(logical if slot["database"] else {"type": "physical"}), DECLARED: True}
 

@@ -133,9 +133,10 @@ def _check_identities(contexts: Mapping[str, ContextSpec], facts: Mapping[str, C
 
 
 def _check_taken_names(names: Mapping[str, str], control: Mapping[str, Any]) -> list[Finding]:
-    """Return findings if a new Cluster has the name of a deleted one whose members are still in a marked context.
+    """Return findings if a database that has no Cluster yet has the name of one with members in a marked context.
 
-    ``names`` maps each context to its host, and ``control`` has the facts of the control plane.
+    Those are former members of a deleted database. ``names`` maps each context to its host, and ``control`` has the
+    facts of the control plane.
     """
     marks = control.get("marks", {})
     missing = [database for database, cluster in control.get("clusters", {}).items() if cluster is None]
@@ -153,7 +154,11 @@ def _get_control_plane(contexts: Mapping[str, ContextSpec], facts: Mapping[str, 
 
 
 def _check_line(facts: Mapping[str, ContextFacts], spec: PreflightSpec) -> list[Finding]:
-    """Return findings if the requested release series lacks a needed feature, or another is installed."""
+    """Return failures if the requested release series lacks a needed feature, or a cluster has another series.
+
+    The features that ``spec`` can need are TLS, PostgreSQL, settings for the Pods of members, metrics and a new control
+    plane.
+    """
     requested = {
         release_series.TLS: any(each.tls for each in spec.databases if not each.etcd),
         release_series.POSTGRESQL: any(each.etcd for each in spec.databases),
@@ -169,10 +174,11 @@ def _check_line(facts: Mapping[str, ContextFacts], spec: PreflightSpec) -> list[
 def _check_crds(
     contexts: Mapping[str, ContextSpec], facts: Mapping[str, ContextFacts], spec: PreflightSpec
 ) -> list[Finding]:
-    """Return findings if a data plane has KubeBlocks' CRDs before 1.1, or lacks the control plane's from 1.1 on.
+    """Return a failure for each data plane whose CRDs of KubeBlocks do not fit the requested version.
 
-    A data plane is skipped if its CRDs were not read, or if it is the control plane's own cluster, or may be while the
-    identity of the control plane is unknown. From 1.1 on, the check only runs with ``spec.experimental``.
+    Before 1.1, a data plane must have none. From 1.1 on, it must have the same as the control plane, which is only
+    checked with ``spec.experimental``. Skipped are the control plane's own cluster, any that may be it while its
+    identity is unknown, and those whose CRDs were not read.
     """
     control = _get_control_plane(contexts, facts)
     own_data_plane = find_control_plane_data_plane(contexts, facts)
@@ -347,7 +353,12 @@ def _has_only_services(database: str, facts: Iterable[ContextFacts]) -> bool:
 def _check_load_balancers(
     contexts: Mapping[str, ContextSpec], facts: Mapping[str, ContextFacts], spec: PreflightSpec
 ) -> list[Finding]:
-    """Return findings about the annotations, address pools, class and other controllers of load balancers."""
+    """Return the findings of all checks of load balancers, for the members and the clients of each etcd.
+
+    They report addresses that members would share or that are on the internet, address pools that are invalid or
+    overlap, a class with which MetalLB would ignore the members, and other controllers or a kube-proxy that would
+    disturb MetalLB. ``contexts`` and ``facts`` are keyed by the name of the host.
+    """
     etcds = [each for each in spec.databases if not each.etcd]
     findings = list[Finding]()
     for each in etcds:
@@ -408,7 +419,10 @@ def _check_exposures(
 
 
 def _get_existing(database: PlannedDatabase, control: Mapping[str, Any]) -> Any:
-    """Return the summary of a database's Cluster from the facts of the control plane, or None if there is none."""
+    """Return the summary of a database's Cluster from the facts of the control plane, or None if there is none.
+
+    The summary has ``placement``, and by component ``replicas`` and ``instance_api``.
+    """
     return control.get("clusters", {}).get(f"{database.namespace}/{database.name}")
 
 
@@ -447,8 +461,9 @@ def _check_failure_domains(
 ) -> list[Finding]:
     """Return findings about data planes that can fail together, and about the placement of each database.
 
-    The findings also cover API servers in one subnet, and contexts that the operator uses but the inventory has
-    dropped. ``_check_placements`` says what is checked for a database.
+    Data planes that share a machine, a zone or a storage system get a warning, and count as one failure domain. With
+    these domains, each placement must be possible, safe and unchanged. The findings also cover API servers in one
+    subnet, and contexts that the operator uses but the inventory has dropped.
     """
     data = {entry.context: entry for entry in contexts.values() if entry.plane == "data"}
     facts_by_context = {

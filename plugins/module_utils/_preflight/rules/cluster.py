@@ -17,9 +17,11 @@ from ..._report import shorten_list
 
 
 def check_reachability(name: str, error: Mapping[str, str]) -> Finding:
-    """Turn the error of a context that could not be queried into a finding that nobody may accept.
+    """Turn the error of a context that could not be queried into a failure that nobody may accept.
 
-    ``error`` has ``kind`` (missing, unusable, credential, no_answer or record) and ``message``.
+    ``name`` is the host, and ``error`` has ``kind`` and ``message``. The kind selects the id: ``context.missing`` for
+    missing and unusable, ``access.credential`` for credential, ``identity.record`` for record, and otherwise
+    ``api.unreachable``.
     """
     if error["kind"] in ("missing", "unusable"):
         cure = "Add the context to the kubeconfig" if error["kind"] == "missing" else "Correct this"
@@ -77,7 +79,7 @@ def check_replaced_entries(name: str, entries: Mapping[str, str], *, is_reachabl
 
 
 def check_permissions(name: str, missing: Iterable[str]) -> list[Finding]:
-    """Return a finding for each permission that the user's credential lacks.
+    """Return a failure about the host ``name`` for each permission that the user's credential lacks.
 
     ``missing`` has the permissions in words, such as ``list nodes``.
     """
@@ -127,7 +129,10 @@ def check_operator_account(name: str, operator: Mapping[str, Any] | None) -> lis
 
 
 def check_absent_crds(name: str, crds: Sequence[str]) -> list[Finding]:
-    """Return a finding if a data plane has CRDs of KubeBlocks, whose names are in ``crds``."""
+    """Return one failure about the data plane ``name`` if ``crds``, the names of KubeBlocks' CRDs there, has any.
+
+    The CRDs must be absent, because the garbage collector would otherwise delete the objects of the members.
+    """
     if not crds:
         return []
     return [
@@ -144,9 +149,11 @@ def check_absent_crds(name: str, crds: Sequence[str]) -> list[Finding]:
 def check_storage_classes(
     name: str, defaults: Sequence[str], storage_class: str, available: Sequence[str], engine: str = "etcd"
 ) -> list[Finding]:
-    """Return a finding if the requested StorageClass does not exist, or if there is no single default class.
+    """Return a finding if the requested StorageClass does not exist in the data plane ``name``.
 
-    An empty ``storage_class`` requests the default class. Several default classes are only a warning.
+    ``available`` names all its classes, and ``defaults`` those that are marked as default. Only an empty
+    ``storage_class`` needs a default class: none is a failure, and several are a warning. ``engine`` begins the name of
+    the variable that the finding suggests.
     """
     if storage_class and storage_class not in available:
         return [
@@ -188,7 +195,10 @@ def check_class_copies(name: str, copies: Mapping[str, str], foreign: Collection
 
 
 def check_server(name: str, server: str) -> list[Finding]:
-    """Return a finding if the URL at which the operator would reach a data plane has a loopback address."""
+    """Return a failure if ``server``, the URL at which the operator would reach the data plane ``name``, is local.
+
+    That is the case for ``localhost``, a loopback address and 0.0.0.0, which lead a Pod to itself.
+    """
     if not _is_loopback(server):
         return []
     return [
@@ -226,9 +236,10 @@ _SUPPORTED_HELM = {
 
 
 def check_tools(problems: Iterable[Mapping[str, str]]) -> list[Finding]:
-    """Turn each problem with helm, a chart or the CRDs on the Ansible host into a finding.
+    """Turn each problem with helm, a chart or the CRDs into a failure with the subject ``ansible host``.
 
-    A problem has ``kind`` (helm, helm_3, helm_4, crds or chart), ``what`` and ``message``.
+    A problem has ``kind``, ``what`` and ``message``. The kind is ``helm`` if helm cannot be run, ``helm_3`` or
+    ``helm_4`` if its version is not supported, ``crds`` if they cannot be read, and ``chart`` if one cannot be found.
     """
     findings = []
     for problem in problems:
@@ -271,9 +282,10 @@ def check_tools(problems: Iterable[Mapping[str, str]]) -> list[Finding]:
 
 
 def check_orphans(name: str, objects: Sequence[str], database: str) -> list[Finding]:
-    """Return a finding if a data plane has objects of a database that does not exist in the control plane.
+    """Return one failure if the data plane ``name`` has any ``objects`` of a database that has no Cluster.
 
-    ``objects`` names the objects with the labels of that database, such as ``Pod etcd-0``.
+    The caller has found that ``database`` (``namespace/name``) does not exist in the control plane. ``objects`` names
+    the objects with its labels, such as ``Pod etcd-0``.
     """
     if not objects:
         return []
@@ -296,7 +308,10 @@ def check_orphans(name: str, objects: Sequence[str], database: str) -> list[Find
 
 
 def check_completeness(name: str, parts: Sequence[str]) -> list[Finding]:
-    """Return a warning if the credential may not read some facts, which ``parts`` names in words."""
+    """Return one warning about the host ``name`` if its credential may not read some facts, and else an empty list.
+
+    ``parts`` names the facts that were not read in words, such as ``nodes`` or ``storage``.
+    """
     if not parts:
         return []
     return [
@@ -369,7 +384,7 @@ def check_pod_role(name: str, rules: Sequence[Any] | None, desired: Sequence[Any
 
 
 def check_pull_secrets(name: str, missing: Sequence[str]) -> list[Finding]:
-    """Return a finding if pull Secrets are missing, which ``missing`` names as ``namespace/name``."""
+    """Return one failure about the host ``name`` if ``missing`` lists any pull Secrets, as ``namespace/name``."""
     message = f"the pull Secret {', '.join(missing)} does not exist"
     impact = "Pods could not get their images"
     cure = "Create it, with its namespace. Or correct kubeblocks_pull_secrets and control_plane_values"
@@ -388,7 +403,12 @@ _REPLACED_PROVISIONERS = {
 def check_provisioner(
     name: str, storage_class: str, provisioner: str, drivers: Sequence[str], engine: str = "etcd"
 ) -> list[Finding]:
-    """Return a finding if a StorageClass has no provisioner, or needs a CSI driver that is not in ``drivers``."""
+    """Return a failure about the host ``name`` if a StorageClass cannot create volumes, and else an empty list.
+
+    That is the case if ``provisioner`` is ``kubernetes.io/no-provisioner``, or is a CSI driver that is not among the
+    installed ``drivers``. Only a name with the part ``csi`` counts as such a driver, and an old one such as
+    ``kubernetes.io/aws-ebs`` counts as its successor. ``engine`` begins the name of the suggested variable.
+    """
     provisioner = _REPLACED_PROVISIONERS.get(provisioner, provisioner)
     if provisioner == "kubernetes.io/no-provisioner":
         message = f"StorageClass {storage_class} does not create volumes"

@@ -57,7 +57,8 @@ def assign_domains(contexts: Sequence[str], shared: Sequence[Tie], declared: Map
 
     Contexts that are tied, or are declared to be in one domain, get the same name. A tie that is not certain is ignored
     between two contexts that are declared to be in different domains. The name consists of the declared domains of the
-    group, or else of its contexts, joined with ``+``.
+    group, or else of its contexts, joined with ``+``. ``shared`` has the ties, each of which names contexts that share
+    something such as a machine or a zone. ``declared`` maps contexts to the user's names of their domains.
     """
     groups = {context: {context} for context in contexts}
     pairs = [
@@ -82,9 +83,10 @@ def _are_declared_apart(one: str, other: str, declared: Mapping[str, str]) -> bo
 
 
 def _is_bound(one: str, contexts: Sequence[str], declared: Mapping[str, str]) -> bool:
-    """Return whether ``contexts`` has another context such that it or ``one`` has no declared failure domain.
+    """Return whether the context ``one`` stays tied to another of ``contexts``, because either has no declared domain.
 
-    ``contexts`` are those of one tie. A tie that is not certain only gets a warning for such a context.
+    ``contexts`` share something, such as a zone. ``declared`` maps contexts to the failure domains that the user has
+    given them. The result is False if all of them have one, whether equal or not, or if there is no other context.
     """
     return any(other != one and not (one in declared and other in declared) for other in contexts)
 
@@ -100,10 +102,11 @@ def _make_domain_name(group: set[str], declared: Mapping[str, str]) -> str:
 
 
 def check_ties(shared: Sequence[Tie], declared: Mapping[str, str]) -> list[Finding]:
-    """Return a warning for each tie, which makes its contexts count as one failure domain.
+    """Return a warning for each machine, zone or storage system in ``shared`` that several contexts have in common.
 
-    A tie that is not certain gets no warning if all its contexts have a declared domain. Neither do contexts that lead
-    to the same cluster, because ``identity.duplicate`` reports them.
+    Such contexts count as one failure domain. There is no warning if ``declared`` maps all of them to a domain of the
+    user's, unless the tie is certain, as with a boot ID. Contexts that lead to the same cluster get none for that,
+    because ``identity.duplicate`` reports them.
     """
     findings = []
     for tie in shared:

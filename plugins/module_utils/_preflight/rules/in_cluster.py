@@ -27,11 +27,12 @@ def check_vantages(
     vantages: Mapping[str, Mapping[str, Any]],
     endpoints: Mapping[str, Mapping[str, str]],
 ) -> list[Finding]:
-    """Return all findings about the network tests that Pods have run inside the clusters.
+    """Turn the results of the network tests that Pods have run inside the clusters into findings.
 
-    ``contexts`` maps the name of each host to an entry with its ``context``. ``vantages`` is the result of
-    ``query_from_inside``, and maps each name to ``reached``, ``round_trips``, ``denied`` or ``problem``. ``endpoints``
-    maps the context of each data plane to the ``server`` that the operator uses.
+    ``vantages`` maps each host to its result. The findings report missing permissions (``denied``), a probe without an
+    answer (``problem``), data planes that the control plane cannot reach (``reached``), and the slowest and the failed
+    connections between data planes (``round_trips``). ``contexts`` is keyed by host too. ``endpoints`` maps the context
+    of each data plane to the ``server`` that the operator uses.
     """
     findings = []
     for name, vantage in vantages.items():
@@ -50,6 +51,7 @@ def check_operator_reach(reached: Mapping[str, str], endpoints: Mapping[str, Map
     """Return a finding for each data plane whose API server a Pod in the control plane could not reach.
 
     ``reached`` maps the context of each data plane to the Pod's error, or to "" if the Pod has reached it.
+    ``endpoints`` maps it to the ``server`` that the message names. The findings are failures.
     """
     return [
         Finding(
@@ -103,8 +105,8 @@ def check_round_trips(trips: Mapping[tuple[str, str], Sequence[float]]) -> list[
     """Return one note for all pairs of data planes without a connection, and one finding for the slowest pair.
 
     ``trips`` maps each pair of source and target to the milliseconds of several attempts, or to an empty list if the
-    target was not reached. Each of the two findings is left out if there is no such pair. ``_check_slowest`` says how
-    serious the second one is.
+    target was not reached. Each of the two findings is left out if there is no such pair. The slowest median gives a
+    note up to 100 ms, a failure from 500 ms on, and a warning in between.
     """
     findings = []
     unreachable = sorted(f"{source} to {target}" for (source, target), tries in trips.items() if not tries)

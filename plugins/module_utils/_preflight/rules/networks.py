@@ -24,17 +24,17 @@ _REMEDIATION = "Use different networks. The Pod network of a running cluster can
 def has_balanced_members(databases: Iterable[PlannedDatabase]) -> bool:
     """Return whether the members of any of these databases reach each other through load balancers.
 
-    ``databases`` are entries of the option of that name. A PostgreSQL has the network of its etcd.
+    That is the case if its ``peer_exposure`` is ``load_balancer``. A PostgreSQL has the network of its etcd.
     """
     return any(each.peer_exposure == LOAD_BALANCER for each in databases)
 
 
 def check_addresses(clusters: Mapping[str, Mapping[str, Any]], *, has_routes: bool = True) -> list[Finding]:
-    """Return findings for Pod networks that overlap with other addresses, and for nodes that share an address.
+    """Return failures for Pod networks that overlap with other addresses, and for nodes that share an address.
 
-    ``clusters`` maps each name to ``pod_networks``, ``service_networks`` (both CIDRs) and ``node_addresses``. The
-    Service networks of different clusters may be equal, because nothing routes between them. So may their Pod networks
-    if ``has_routes`` is false.
+    ``clusters`` maps each name to ``pod_networks``, ``service_networks`` (both CIDRs) and ``node_addresses``. A Pod
+    network must not overlap with the Service network of its own cluster, nor contain a node of any cluster. With
+    ``has_routes``, Pods reach each other directly, so it must not overlap with another cluster's Pod network either.
     """
     pods = {name: _merge_networks(entry.get("pod_networks", ())) for name, entry in clusters.items()}
     services = {name: _merge_networks(entry.get("service_networks", ())) for name, entry in clusters.items()}
@@ -68,10 +68,10 @@ def check_addresses(clusters: Mapping[str, Mapping[str, Any]], *, has_routes: bo
 
 
 def check_ipv6(name: str, primary_addresses: Sequence[str], pools: Sequence[str]) -> list[Finding]:
-    """Return a finding if a data plane would give members IPv6 addresses, which they cannot use between clusters.
+    """Return a failure if the data plane ``name`` would give members IPv6 addresses, which fail between clusters.
 
-    ``primary_addresses`` has for each node an address or Pod network of the IP family that Services and Pods use by
-    default. ``pools`` are the ranges for load balancers.
+    That is the case if any of ``primary_addresses`` is IPv6, or if there are ``pools`` and all of them are. The former
+    has for each node an address or Pod network of the default IP family. The latter are the ranges for load balancers.
     """
     uses = []
     if ipv6_addresses := [text for text in primary_addresses if ":" in text]:
@@ -106,13 +106,13 @@ def _contains(network: Network, address: str) -> bool:
 
 
 def _report_pod_overlap(name: str, message: str) -> Finding:
-    """Return the finding for a Pod network that overlaps with other addresses."""
+    """Return the failure ``address.pod_overlap`` about the host ``name``, for a Pod network that overlaps."""
     impact = "packets would reach the wrong cluster, and members could not connect to each other"
     return Finding("address.pod_overlap", name, message, impact, _REMEDIATION)
 
 
 def _report_shared_node(name: str, message: str) -> Finding:
-    """Return the finding for two clusters whose nodes have the same address."""
+    """Return the failure ``address.node_shared`` about the host ``name``, for two nodes with the same address."""
     return Finding("address.node_shared", name, message, "replies would reach the wrong cluster", _REMEDIATION)
 
 
@@ -127,10 +127,11 @@ NO_STRICT_ARP = "load_balancer.strict_arp"
 def check_load_balancer_class(
     pools: Mapping[str, Sequence[str]], peer_exposure: str, load_balancer_class: str
 ) -> list[Finding]:
-    """Return a finding if members need load balancers, but our MetalLB would serve only one class of them.
+    """Return a failure if members need load balancers, but our MetalLB would serve only one class of them.
 
-    KubeBlocks cannot set a class on the Services between members, so MetalLB would ignore those Services. ``pools``
-    maps each host to its address ranges for MetalLB.
+    That is the case if ``peer_exposure`` is ``load_balancer``, ``load_balancer_class`` is set, and any host in
+    ``pools`` has address ranges for MetalLB. KubeBlocks cannot set a class on the Services between members, so MetalLB
+    would ignore those Services.
     """
     if peer_exposure != LOAD_BALANCER or not load_balancer_class or not any(pools.values()):
         return []
@@ -195,20 +196,20 @@ def _overlap(ones: Iterable[Network], others: Iterable[Network]) -> bool:
 
 
 def _report_syntax(name: str, text: str, problem: str) -> Finding:
-    """Return the finding for an address pool that cannot be parsed."""
+    """Return the failure about the host ``name`` that its address pool ``text`` is invalid because of ``problem``."""
     message = f"the pool {text!r} is not a range of addresses: {problem}"
     remediation = "Use a CIDR or first-last in load_balancer_addresses"
     return Finding(SYNTAX, name, message, "MetalLB could not use it", remediation)
 
 
 def _report_pool_overlap(name: str, message: str) -> Finding:
-    """Return the finding for two address pools that have addresses in common."""
+    """Return the failure about the host ``name`` for two address pools that have addresses in common."""
     impact = "two load balancers would use the same address"
     return Finding(OVERLAP, name, message, impact, "Use different ranges for each context in load_balancer_addresses")
 
 
 def _report_pool_network(name: str, message: str) -> Finding:
-    """Return the finding for an address pool that overlaps with the networks or nodes of a cluster."""
+    """Return the failure about the host ``name`` for an address pool that overlaps with networks or nodes."""
     impact = "packets to a member would reach something else"
     remediation = "Use free addresses from the nodes' network"
     return Finding(NETWORK, name, message, impact, remediation)

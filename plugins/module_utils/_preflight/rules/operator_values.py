@@ -17,10 +17,11 @@ _MANAGED_KEYS = ("contexts", "contextsDisabled", "kubeConfig", "mountPath")
 
 
 def check_operator_values(values: Mapping[str, Any], data_planes: Sequence[str]) -> list[Finding]:
-    """Return findings for Helm values of the operator that have a wrong type, or that set its list of contexts.
+    """Return failures for the user's Helm ``values`` of the operator that have a wrong type or set its contexts.
 
-    ``values`` are the user's, and ``data_planes`` are the contexts of the data planes. Keys that the Ansible role sets
-    are refused even if they are empty, because they would override the role's values and could remove a mark.
+    Under ``multiCluster``, the keys ``contexts``, ``contextsDisabled``, ``kubeConfig`` and ``mountPath`` are refused
+    even if they are empty, because they would override the Ansible role's values and could remove a mark. If they also
+    have errors, such as a context that is not in ``data_planes``, those are reported instead.
     """
     multi_cluster = values.get("multiCluster")
     if not isinstance(multi_cluster, Mapping):  # another type is reported as values.shape
@@ -63,7 +64,11 @@ def _check_value_types(values: Mapping[str, Any]) -> list[tuple[str, str]]:
 
 
 def _check_contexts(multi_cluster: Mapping[str, Any], data_planes: Sequence[str]) -> list[tuple[str, str]]:
-    """Return a message and an impact for each error in the contexts that the values under ``multiCluster`` name."""
+    """Return a message and an impact for each error in the contexts that the values under ``multiCluster`` name.
+
+    ``contexts`` and ``contextsDisabled`` are texts with commas. The errors are a name that has blanks around it, is
+    repeated or is not in ``data_planes``, a disabled context that ``contexts`` lacks, and an empty ``kubeConfig``.
+    """
     contexts = _split_names(multi_cluster.get("contexts"))
     disabled = _split_names(multi_cluster.get("contextsDisabled"))
     problems = [
@@ -83,12 +88,18 @@ def _check_contexts(multi_cluster: Mapping[str, Any], data_planes: Sequence[str]
 
 
 def _split_names(text: Any) -> list[str]:
-    """Split a list of names at its commas, and keep the blanks, because KubeBlocks does not trim names either."""
+    """Split a list of names at its commas, and keep the blanks, because KubeBlocks does not trim names either.
+
+    Empty names are left out, and None gives an empty list.
+    """
     return [name for name in str(text or "").split(",") if name]
 
 
 def _check_names(key: str, names: Sequence[str], data_planes: Sequence[str]) -> list[tuple[str, str]]:
-    """Return a message and an impact for each name that has blanks around it, is repeated or is no data plane."""
+    """Return a message and an impact for each name that has blanks around it, is repeated or is no data plane.
+
+    ``key`` is the Helm value that lists ``names``, such as ``contexts``, and begins each message.
+    """
     problems = [
         (f"{key} has spaces around {name.strip()!r}", "KubeBlocks treats them as part of the name and does not start")
         for name in names

@@ -50,7 +50,9 @@ class _Traffic:
 def is_refusal(status: int, reason: str) -> bool:
     """Return whether the HTTP status and message of a failed dry run mean that such a Pod can never be created.
 
-    The cause may be PodSecurity, a quota, a limit, a webhook or the Pod's own settings.
+    That is the case for HTTP 403, as from PodSecurity or a quota, for a webhook that denies or fails, and for invalid
+    tolerations or node selectors. It is not if ``reason`` blames something other than the Pod: the user's permissions,
+    a ServiceAccount or quota that is not ready, a namespace that is being deleted, or a missing PriorityClass.
     """
     if any(words in reason for words in _OTHER_REASONS):
         return False
@@ -89,8 +91,9 @@ def check_pod_refusal(name: str, pods: Mapping[str, Any], *, running: bool) -> l
 def list_needed_ports(owner: str, api_ports: Sequence[int], own: Collection[int] = ()) -> dict[str, list[int]]:
     """Return the ports that the operator or the members of a database need, under ``ingress`` and ``egress``.
 
-    ``api_ports`` are the ports of the API servers that the Pods use. ``own`` are the ports of a database that is a
-    client of etcd, such as a PostgreSQL, and are empty for an etcd.
+    A database with ``own`` ports, such as a PostgreSQL, needs those in both directions, and egress to DNS and to etcd's
+    2379. If ``owner`` is OPERATOR, only egress to DNS and to ``api_ports``, those of the API servers, is needed. Any
+    other owner is an etcd, which needs the same and also 2379 and 2380 in both directions.
     """
     if own:
         return {"ingress": [*own], "egress": [_DNS, _CLIENT, *own]}
@@ -129,7 +132,9 @@ def check_network_policies(name: str, pods: Mapping[str, Any], api_ports: Sequen
 def _check_traffic(name: str, pods: Mapping[str, Any], traffic: _Traffic) -> list[Finding]:
     """Return a warning if NetworkPolicies select these Pods, and at least one needed port is allowed by no rule.
 
-    The list has one finding that names all blocked ports, or is empty.
+    The list has one finding that names all blocked ports, or is empty. ``traffic`` has the labels of the Pods, the
+    direction and the ports. ``pods`` has the ``namespace`` and its ``policies``, and ``name`` is the host that the
+    finding names.
     """
     direction = traffic.direction
     isolating = select_isolating(pods["policies"], traffic.labels, direction)

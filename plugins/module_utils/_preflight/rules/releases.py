@@ -25,7 +25,12 @@ def check_releases(name: str, releases: Iterable[Mapping[str, Any]]) -> list[Fin
 
 
 def _check_pending_release(name: str, release: Mapping[str, Any]) -> Finding:
-    """Return the finding for a pending Helm release: a note if our own run was interrupted, and else a failure."""
+    """Return the finding for a pending Helm release: a note if our own run was interrupted, and else a failure.
+
+    ``release`` has ``namespace``, ``name``, ``status``, ``interrupted`` and ``in_progress``. The failure is
+    ``lease.held`` if a run of this collection is changing the release, and otherwise ``release.pending``. ``name`` is
+    the host that the finding names.
+    """
     state = f"Helm release {release['namespace']}/{release['name']} is {release['status']}"
     if release["interrupted"]:
         return Finding(

@@ -13,9 +13,10 @@ from ..._findings.finding import Finding, Severity
 
 
 def list_skipped_vantages(vantages: Mapping[str, Mapping[str, Any]]) -> list[str]:
-    """Return a line of text for each cluster that was not checked from inside, with the reason.
+    """Return a line ``<host>: not checked from inside: <reason>`` for each cluster whose network was not tested.
 
-    Only the ``method`` ``not_checked`` counts. A cluster whose Pod was tried and gave no answer gets no line.
+    ``vantages`` maps each host to the result of its test, and only the ``method`` ``not_checked`` counts. A cluster
+    whose Pod was tried and gave no answer gets no line.
     """
     return [
         f"{name}: not checked from inside: {vantage['reason']}"

@@ -36,7 +36,8 @@ class Demand:
     def each(self) -> Counter[str]:
         """Return what one of these Pods counts in a ResourceQuota, in thousandths of Pods, processors and bytes.
 
-        The keys are those of a quota, such as ``pods``, ``requests.cpu`` and ``limits.memory``.
+        The keys are those of a quota, such as ``pods``, ``requests.cpu`` and ``limits.memory``. The containers are
+        added up, and a missing request counts as the limit.
         """
         total = Counter({"pods": 1000})
         for container in self.spec["containers"]:
@@ -49,7 +50,7 @@ class Demand:
 
 
 def _get_section(resources: Mapping[str, Any], name: str) -> Mapping[str, Any]:
-    """Return the ``requests`` or ``limits`` of a container, or an empty dictionary if they are not a dictionary.
+    """Return ``resources[name]``, the ``requests`` or ``limits`` of a container, or {} if that is no dictionary.
 
     Another check reports resources that have the wrong form.
     """
@@ -159,16 +160,16 @@ def check_quotas(
 
 
 def check_priority_class(name: str, missing: str) -> list[Finding]:
-    """Return a finding if ``missing`` names a PriorityClass that does not exist, and none if it is empty."""
+    """Return a failure about the host ``name`` that the PriorityClass ``missing`` does not exist, or none for ""."""
     message = f"PriorityClass {missing} does not exist"
     cure = "Create it, or correct kubeblocks_priority_class"
     return [Finding("pods.priority_class", name, message, "no Pod could be created", cure)] if missing else []
 
 
 def check_openshift(name: str, namespaces: Sequence[str]) -> list[Finding]:
-    """Return a finding if OpenShift would assign the user IDs of Pods in some namespaces.
+    """Return one failure about the host ``name`` that lists ``namespaces``, or an empty list if there are none.
 
-    ``namespaces`` are those whose Pods are not known to be allowed the user IDs of their images.
+    ``namespaces`` are those in which OpenShift would assign the user IDs of Pods, which need those of their images.
     """
     groups = " ".join(f"system:serviceaccounts:{each}" for each in namespaces)
     message = f"OpenShift assigns the user IDs of Pods in {', '.join(namespaces)}"
@@ -180,7 +181,8 @@ def check_openshift(name: str, namespaces: Sequence[str]) -> list[Finding]:
 def _is_running(facts: ContextFacts, pods: Mapping[str, Any]) -> bool:
     """Return whether the operator or the database that ``pods`` describes already has Pods in this cluster.
 
-    A database counts as having none if its objects were not read.
+    For the operator, ``pods["running"]`` says so. For a database, the objects of ``pods["owner"]`` in
+    ``facts["orphans"]`` must include a Pod, so the result is False if they were not read.
     """
     existing = facts.get("orphans", {}).get(pods["owner"], [])
     return bool(pods.get("running", any(item.startswith("Pod ") for item in existing)))

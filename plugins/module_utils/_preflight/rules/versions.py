@@ -36,7 +36,7 @@ def needs_instance_api(version: str) -> bool:
 
 
 def check_kubeblocks_version(version: str, *, experimental: bool) -> list[Finding]:
-    """Return a finding if this collection does not support the requested version of KubeBlocks.
+    """Return a failure unless the requested version of KubeBlocks is 0.9.0 or a complete one of 1.0, such as 1.0.2.
 
     With ``experimental``, 1.1 and newer only get a warning.
     """
@@ -70,9 +70,10 @@ def check_kubeblocks_version(version: str, *, experimental: bool) -> list[Findin
 
 
 def check_line(series: ReleaseSeries, features: Collection[str], installed: Mapping[str, str]) -> list[Finding]:
-    """Return findings if a release series of KubeBlocks lacks requested features, or a cluster has another series.
+    """Return a failure for each of ``features`` that ``series`` lacks, and for each cluster with another series.
 
-    ``installed`` maps the name of each cluster to the name of its release series, or to "" if it has none.
+    ``series`` is the requested release series of KubeBlocks, and ``features`` are names such as ``TLS``. ``installed``
+    maps the name of each cluster to the name of its release series, or to "" if it has none, which is fine.
     """
     findings: list[Finding] = [
         Finding("version.feature", "inventory", reason, "site could not create it", cure)
@@ -125,7 +126,7 @@ def check_kubernetes_versions(versions: Mapping[str, str]) -> list[Finding]:
 
 
 def check_instance_api(version: str, components: Mapping[str, bool]) -> list[Finding]:
-    """Return a finding for each component that lacks the Instance API, if this version of KubeBlocks needs it.
+    """Return a failure for each component that lacks the Instance API, if ``version`` is KubeBlocks 1.1 or newer.
 
     ``components`` maps the name of each component of a Cluster to whether it enables that API.
     """

@@ -185,8 +185,8 @@ def _list_former(status: DatabaseStatus) -> list[str]:
 def choose_verdict(statuses: Sequence[DatabaseStatus], failures: Sequence[str], *, is_well: bool) -> str:
     """Return the overall verdict of ``status``: ``well``, ``warning``, ``failure`` or ``unknown``.
 
-    Without ``failures``, ``is_well`` decides between the first two. The verdict is ``unknown`` if all failures are
-    databases of which nothing is known.
+    ``failures`` has a line for each failure. Without any, ``is_well`` decides between the first two. The verdict is
+    ``unknown`` if each line only says that it is unknown whether a database can write.
     """
     if not failures:
         return "well" if is_well else "warning"
@@ -239,7 +239,10 @@ def _report_no_access(context: str) -> Finding:
 
 
 def _report_no_response(context: str, state: ContextState) -> Finding:
-    """Return the finding for a cluster that does not respond and is not marked."""
+    """Return the finding for a cluster that does not respond and is not marked.
+
+    It advises ``failover`` for a data plane, and a repair or ``replace_control_plane`` for the control plane.
+    """
     message = "it does not respond"
     if state["plane"] == "data":
         return advise("status.no_response", context, message, commands.FAILOVER, Severity.ACT)
@@ -248,7 +251,10 @@ def _report_no_response(context: str, state: ContextState) -> Finding:
 
 
 def _check_former(status: DatabaseStatus) -> list[Finding]:
-    """Return a failure if another database of the same name works in marked clusters."""
+    """Return a list with one failure if another database of the same name works in marked clusters.
+
+    That shows in a working member there whose cluster ID differs from those of the working unmarked members.
+    """
     contexts = _list_former(status)
     if not contexts:
         return []
@@ -259,9 +265,10 @@ def _check_former(status: DatabaseStatus) -> list[Finding]:
 def _diagnose(status: DatabaseStatus, unreachable: Collection[str]) -> list[Finding]:
     """Return a finding for each problem of one database and its members, with what to do about it.
 
-    There is only one finding if the Cluster does not exist, if the credential may not ask a member, or if it is unknown
-    whether the database can write. Members in marked contexts are skipped, and those in the contexts ``unreachable``
-    are not reported as missing.
+    The problems are a lost quorum, alarms, members that are broken or have no Pod, and the phase Failed although all
+    members work. There is only one finding if the Cluster does not exist, if the credential may not ask a member, or if
+    it is unknown whether the database can write. Members in marked contexts are skipped, and those in the contexts
+    ``unreachable`` are not reported as missing.
     """
     key = status.name
     database = status.database
@@ -300,7 +307,10 @@ def _diagnose(status: DatabaseStatus, unreachable: Collection[str]) -> list[Find
 
 
 def _report_absence(status: DatabaseStatus) -> Finding:
-    """Return the failure for a database that the control plane does not have."""
+    """Return the failure for a database that the control plane does not have.
+
+    It advises ``replace_control_plane`` if more than one unmarked data plane has members, and otherwise ``site``.
+    """
     message = "it does not exist in the control plane"
     if len({each["context"] for each in status.counted}) > 1:
         cure = "It has members, so run replace_control_plane"
@@ -341,7 +351,11 @@ def _is_full(sample: MemberSample) -> bool:
 
 
 def _advise_repair(status: DatabaseStatus, sample: MemberSample) -> Finding:
-    """Return the finding for a member that is broken or full, with the form of ``repair`` that it needs."""
+    """Return the finding for a member that is broken or full, with the form of ``repair`` that it needs.
+
+    It advises a new volume if the volume is full while the database can write. For a Pod that is Pending or
+    Terminating, it advises to uncordon the node, or a new volume. Otherwise it advises a plain ``repair``.
+    """
     key = status.name
     pod = sample["pod"]
     new_volume = commands.replace_volume(key, pod)
@@ -357,10 +371,10 @@ def _advise_repair(status: DatabaseStatus, sample: MemberSample) -> Finding:
 
 
 def list_member_warnings(status: DatabaseStatus, replicas: int) -> list[Finding]:
-    """Return the engine's warnings about the members of a database, and the problems that no action reports.
+    """Return the engine's warnings about a database's members, and a Finding for each reason why they are not healthy.
 
-    The result is a list of Finding. A member that does not respond, or is being evicted, has an action of its own, and
-    is left out of the problems. ``replicas`` is the number of members to expect if the Cluster is unknown.
+    A member that does not respond or is being evicted is left out of these reasons, because ``list_actions`` reports
+    it. ``replicas`` is the number of members to expect if the Cluster is unknown.
     """
     repeated = find_missing_members([each for each in status.counted if _diagnose_member(status, each)], 0)
     problems = [finding for finding in status.find_problems(replicas) if finding.message not in repeated]
@@ -372,9 +386,9 @@ def describe_quorum(
 ) -> tuple[str, bool]:
     """Return a sentence on which failures a database would survive, and whether it can lose any one cluster.
 
-    The quorum of its coordinator counts too. ``domains`` maps contexts to failure domains, whose clusters are assumed
-    to fail together. The second value is False if it is unknown whether the database can write, or if the counted
-    members contradict ``can_write``.
+    An example is "2 of 3 members vote: if a or b fails too, writes stop". The quorum of its coordinator counts too.
+    ``domains`` maps contexts to failure domains, whose clusters are assumed to fail together. The second value is False
+    if it is unknown whether the database can write, or if the counted members contradict ``can_write``.
     """
     if status.is_unknown:
         return "it is unknown how many members work", False
@@ -467,7 +481,11 @@ def is_leader(sample: MemberSample) -> bool:
 
 
 def describe_member(sample: MemberSample) -> str:
-    """Return a member's role in a few words, such as ``follower``, or its Pod's phase if its query failed."""
+    """Return a member's state in a few words, such as ``leader``, ``follower`` or ``no quorum``.
+
+    A ``role`` in the sample is used instead of these, and ``, being evicted`` may follow. For a sample with an error,
+    the result is its ``phase``.
+    """
     if sample["error"]:
         return sample["phase"]
     role = sample.get("role") or (

@@ -44,9 +44,10 @@ def is_created_here(body: Body) -> bool:
 def is_of_database(body: Body, name: str, components: Collection[str], *, is_last: bool) -> bool:
     """Return whether an object is to be deleted with the Cluster ``name``, according to the object's labels.
 
-    The object must be in the namespace of that Cluster. ``components`` lists the names that its component can have.
-    ``is_last`` says that no other Cluster is in the namespace, so that objects which Clusters share are deleted too. An
-    adopted orphan is never deleted.
+    That is so if KubeBlocks or this collection has labelled it with that Cluster, or with its workload
+    ``NAME-COMPONENT`` for one of ``components``, such as ``etcd``. ``name`` has no namespace: the caller must only pass
+    objects from that of the Cluster. ``is_last`` says that no other Cluster is in the namespace, so that objects which
+    Clusters share are deleted too. An adopted orphan is never deleted.
     """
     labels = body["metadata"].get("labels") or {}
     workloads = [f"{name}-{each}" for each in components]

@@ -132,6 +132,8 @@ def find_foreign_users(named: Collection[str], coordinators: Mapping[str, str], 
 def _advise(level: str, named: Collection[str], own: Collection[str]) -> str:
     """Return advice on the options that delete databases, for a user who has not named all of them.
 
+    ``own`` names all databases of ``site``. If some are ``named``, the advice is to use the level ``databases``.
+    Otherwise it lists the databases and says how to delete one, and at a higher ``level`` also how to delete all.
     People paste the advice, so it never has options that delete more than they have asked for.
     """
     others = ", ".join(key for key in own if key not in named)

@@ -36,8 +36,9 @@ class Disk:
 def parse_disk(text: str, pod: str) -> Disk | None:
     """Parse a member's configuration and the IDs of its data from the output of the script that reads its disk.
 
-    The output has lines of etcd's configuration, the beginning of the latest WAL file, and ``end``. Returns None if
-    something is missing or unknown, so that the disk is never taken for an empty one.
+    ``text`` has lines ``key: value``: some of etcd's configuration, ``wal`` with the beginning of the latest WAL file
+    in Base64, and ``end``. Without ``wal``, the disk is empty and its IDs are "". ``pod`` is the member's name. Returns
+    None if something is missing or unknown, so that the disk is never taken for an empty one.
 
     While a Pod starts, its configuration is incomplete. When it is complete, ``initial-advertise-peer-urls`` and
     ``initial-cluster`` have the same address for the Pod.

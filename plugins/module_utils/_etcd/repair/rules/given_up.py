@@ -35,9 +35,9 @@ class Traces:
 def find_state(traces: Traces, new_id: str, *, is_marked: bool, goes_on: bool) -> str:
     """Return the state of a given-up member: OLD, EMPTY, REPAIRED, UNCLEAR or WITHOUT_POD.
 
-    ``new_id`` is the cluster ID of the new etcd, and ``goes_on`` says whether any member has the data of that etcd. If
-    none has, the old data may be the only data, and is UNCLEAR instead of OLD. ``is_marked`` says whether the member's
-    cluster is marked.
+    It is REPAIRED with data of the new etcd, whose cluster ID is ``new_id``, and EMPTY without data. With other data it
+    is OLD, but only if ``goes_on`` says that some member has the new data, because the old data may otherwise be the
+    only data. With a volume and no Pod it is WITHOUT_POD, if its cluster ``is_marked``. All else is UNCLEAR.
     """
     if not traces.has_pod and traces.has_volume:
         return WITHOUT_POD if is_marked else UNCLEAR

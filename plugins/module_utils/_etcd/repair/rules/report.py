@@ -70,7 +70,11 @@ def find_open_problems(facts: EtcdFacts) -> list[str]:
 
 
 def _explain(facts: EtcdFacts, state: str) -> str:
-    """Return why a member in this state cannot be repaired now, or what a person can do about it."""
+    """Return why a member in this state cannot be repaired now, or what a person can do about it.
+
+    ``state`` is a phrase from ``describe_member``. COPIED, UNAVAILABLE and UNRESPONSIVE have a fixed advice. For the
+    others, the text says that too few voters are healthy, or that etcd has another learner.
+    """
     if state in _ADVICE:
         return _ADVICE[state]
     healthy = facts.count_healthy()

@@ -134,7 +134,10 @@ def describe_member(facts: EtcdFacts, member: MemberFacts) -> str:
 
 
 def _describe_listed(member: MemberFacts, own: ListedMember) -> str:
-    """Return the state of a member whose data belongs to its own entry in the member list."""
+    """Return the state of a member whose data belongs to its own entry in the member list.
+
+    The first that applies is returned: DAMAGED, CATCHING_UP for a learner, FINE if it is healthy, or UNRESPONSIVE.
+    """
     if member.is_damaged:
         return DAMAGED
     if own["learner"]:
@@ -145,7 +148,8 @@ def _describe_listed(member: MemberFacts, own: ListedMember) -> str:
 def _describe_unlisted(facts: EtcdFacts, member: MemberFacts) -> str:
     """Return the state of a member that has no data, or data with an ID that the member list lacks.
 
-    The member list can still have an entry for its Pod.
+    If the list has no entry for its Pod, that is REMOVED with data, and NOT_ADDED without. If it has one, that is
+    OTHER_DATA with data. Without data it is then DISK_LOST, or NEVER_STARTED if the entry has no name.
     """
     entries = facts.list_entries(member)
     if not entries:
@@ -161,9 +165,9 @@ Hash = tuple[int, int]  # the hash of all keys, and the revision up to which the
 def find_damaged(hashes: Mapping[str, Hash], voters: int) -> tuple[set[str], bool]:
     """Return the set of Pods whose data differs from that of a majority, and whether all others certainly agree.
 
-    ``hashes`` has each member's answer to ``endpoint hashkv`` for the same revision. ``voters`` is the number of
-    voters. Unless a majority of them agrees, no member is named and nothing is certain. Hashes with different compacted
-    revisions cannot be compared.
+    ``hashes`` has, by Pod, the hash and the compacted revision from ``endpoint hashkv`` for the same revision.
+    ``voters`` is the number of voters. Unless a majority of them agrees, no member is named and nothing is certain.
+    Hashes with different compacted revisions cannot be compared.
 
     The alarm CORRUPT alone is not enough: it can name a member with the right data if the leader has the wrong data.
     """

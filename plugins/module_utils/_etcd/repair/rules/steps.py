@@ -58,8 +58,9 @@ class Step:
 def find_next_step(facts: EtcdFacts) -> Step | None:
     """Return the next step of a repair, or None if nothing has to be done or nothing can be done safely.
 
-    Nothing is done without a quorum. Members that are unavailable, or have a copy of another member's data, are not
-    repaired.
+    The first that applies is chosen: PROTECT a voter from an empty start, REMOVE an entry whose data is gone or
+    damaged, EMPTY, START or PROMOTE the learner, ADD a missing member, DISARM the alarm CORRUPT. Nothing is done
+    without a quorum. Members that are unavailable, or have a copy of another member's data, are not repaired.
     """
     if not has_quorum(facts):
         return None
@@ -101,7 +102,8 @@ def _remove(facts: EtcdFacts, available: list[MemberFacts]) -> Iterator[Step]:
 def _is_dead_entry(facts: EtcdFacts, member: MemberFacts, entry: ListedMember) -> bool:
     """Check whether a member can never serve one of its entries again, because that data is damaged or gone.
 
-    The entry of a learner that has not started yet is still usable, unless the member has another entry with its data.
+    An entry with the ID of the member's data is dead if that data is damaged. Any other entry is dead too, except that
+    the entry of a learner that has not started yet is still usable, unless the member has another entry with its data.
     """
     if entry["id"] == member.data_id:
         return member.is_damaged

@@ -28,8 +28,9 @@ FINISHED = "finished"
 def choose_step(progress: str, *, has_quorum: bool) -> str:
     """Return the next step of a restore from one member: PREPARE, REPLACE, CLEAN or FINISHED.
 
-    ``progress`` is what an earlier run has left in the member's volume. ``has_quorum`` says whether the member can read
-    and write now. Then its data is never replaced, even if an earlier run has prepared that.
+    ``progress`` is what an earlier run has left in the member's volume. If the member has a quorum, its data is never
+    replaced: the step is FINISHED if ``progress`` is NONE, and otherwise CLEAN. Without a quorum, it is REPLACE if
+    ``progress`` is PREPARED or REPLACED, and otherwise PREPARE.
     """
     if has_quorum:
         return FINISHED if progress == NONE else CLEAN

@@ -112,10 +112,11 @@ def check_restore(
 
 
 def _find_dangerous(members: Sequence[Voter], voters: int) -> list[Voter]:
-    """Return the lost members that could start with old data and elect a leader, unless their clusters are marked.
+    """Return the lost members that could start with old data, if they are enough for a quorum of ``voters`` voters.
 
-    Fewer than a quorum of such members answer no client, so none is returned then. A member that shares its cluster
-    with a remaining member is left out, because that cluster cannot be marked.
+    These are the members with ``may_start``, whose clusters must be marked first. Fewer than a quorum answer no client,
+    so the list is then empty. A member that shares its cluster with a remaining member is counted but not returned,
+    because that cluster cannot be marked.
     """
     may_start = [member for member in members if member.state == MemberCondition.LOST and member.may_start]
     used = {member.context for member in members if member.state != MemberCondition.LOST}
