@@ -56,8 +56,8 @@ releases:
         - "``site`` closes the agent of KubeBlocks with a NetworkPolicy, and checks that from another Pod. It takes back
           what others have set in Patroni, and ``status`` shows that."
         - "``kubeblocks_accept`` accepts lasting facts of an installation. Only ``kubeblocks_accept_once``, on the
-          command line, accepts what deletes data, marks a cluster or gives up commits. Lists on the command line can be
-          written with commas."
+          command line, accepts what deletes data, marks a cluster or gives up commits. ``repair_new_volumes`` and
+          ``restore_give_up`` are refused in an inventory too. Lists on the command line can be written with commas."
         - Each line of ``status`` has an id and a subject in its JSON, and the command that cures it, with the name of
           its database.
         - What is stored in clusters has a format number. A version reads what a later one has stored, and refuses to

@@ -890,8 +890,8 @@ options:
     default: []
   new_volumes:
     description: Members whose volume is full, broken, lost, or smaller
-      than C(etcd_storage). It is deleted and created again. If the task
-      does not set it, it is the variable C(repair_new_volumes).
+      than C(etcd_storage). It is deleted and created again. This is refused
+      in an inventory. If the task does not set it, it is the variable C(repair_new_volumes).
     type: list
     elements: str
     default: []
@@ -984,7 +984,8 @@ options:
   give_up:
     description: The lost members, by the names of their Pods, exactly.
       Writes that only they have are lost. For a PostgreSQL, those that
-      cannot start. If the task does not set it, it is the variable C(restore_give_up).
+      cannot start. It is refused in an inventory. If the task does not
+      set it, it is the variable C(restore_give_up).
     type: list
     elements: str
     default: []

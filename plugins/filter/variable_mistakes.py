@@ -23,7 +23,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblock
 from ansible_collections.kubeblocks.multicluster.plugins.plugin_utils._accepted import (
     LASTING,
     ONCE,
-    is_once_in_inventory,
+    is_in_inventory,
     parse_ids,
 )
 
@@ -71,7 +71,7 @@ def variable_mistakes(hostvars: Mapping[str, Any], hosts: Sequence[str], *, stri
             lasting = parse_ids(_evaluate(variables, LASTING))
             once = parse_ids(_evaluate(variables, ONCE))
             accepted += lasting + once
-            mistakes += check_accepted(lasting, once, is_once_in_inventory=is_once_in_inventory(variables))
+            mistakes += check_accepted(lasting, once, is_once_in_inventory=is_in_inventory(ONCE, variables))
         for name in variables:
             if name in known and (strict or name in given):
                 mistakes += find_unreadable(name, _evaluate(variables, name), known)

@@ -16,10 +16,12 @@ from ._kubeblocks.engine import Engine
 from ._kubeblocks.members import list_member_pods
 from ._kubeblocks.rules.cluster_object import parse_database
 from ._kubeblocks.rules.database import COMPONENT_LABEL, Database
+from ._kubeblocks.rules.formats import check_format
 from ._kubeblocks.rules.tls import Copy
 from ._postgresql.engine import PostgreSQL
 from ._postgresql.patroni import dismiss
 from ._postgresql.remains import list_etcds
+from ._postgresql.rules.setup import get_setup
 from ._spec.shared import DatabaseName
 
 ETCD = Etcd()
@@ -108,17 +110,21 @@ def read_database(client: Client, name: DatabaseName) -> Database:
 
 
 def read_cluster(client: Client, name: DatabaseName) -> dict[str, Any]:
-    """Read the Cluster that this name means from the control plane.
+    """Read the Cluster that this name means from the control plane, for a module that may change the database.
 
-    Raises ModuleError if the Cluster does not exist, or if the database that its ``component`` means has no
-    members or no placement.
+    Raises ModuleError if the Cluster does not exist, if the database that its ``component`` means has no members or no
+    placement, or if it is a PostgreSQL whose setup has another format.
     """
     cluster = client.get(cluster_path(name.namespace, name.name))
     database = choose_database(cluster, name)
-    if cluster and database.replicas and database.placement:
-        return dict(cluster)
-    reason = f"it has no component {database.component} with a placement" if cluster else "it does not exist"
-    raise ModuleError(f"{client.context}: cannot find the members of Cluster {name.key}: {reason}. Check its name.")
+    if not (cluster and database.replicas and database.placement):
+        reason = f"it has no component {database.component} with a placement" if cluster else "it does not exist"
+        raise ModuleError(f"{client.context}: cannot find the members of Cluster {name.key}: {reason}. Check its name.")
+    if get_engine(database.definition) is POSTGRESQL and (
+        findings := check_format(name.key, get_setup(cluster).format)
+    ):
+        raise ModuleError(str(findings[0]))
+    return dict(cluster)
 
 
 def read_named_databases(control: Client, keys: Sequence[str]) -> list[Database]:

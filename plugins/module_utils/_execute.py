@@ -110,7 +110,7 @@ def read_side_by_side(run: RunFunction, modules: Mapping[str, Module[Any]]) -> d
     """
 
     def read(module: Module[Any]) -> dict[str, Any] | None:
-        # A change by a command in a Pod is always displayed first, or needs the Lease.
+        # A change by a command in a Pod is displayed first, needs the Lease, or ends the reading itself.
         reader = replace(module, output=lambda _line: end_reading(), is_patient=False)
         with start_reading() as reading:
             result = _run_for_result(run, reader)

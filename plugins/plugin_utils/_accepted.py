@@ -22,6 +22,6 @@ def parse_ids(value: Any) -> list[str]:
     return [str(each).strip() for each in check_type_list(value or [])]
 
 
-def is_once_in_inventory(variables_of_host: Container[str]) -> bool:
-    """Return whether ``kubeblocks_accept_once`` is among a host's variables, but not from the command line."""
-    return ONCE in variables_of_host and ONCE not in load_extra_vars(DataLoader())
+def is_in_inventory(variable: str, variables_of_host: Container[str]) -> bool:
+    """Return whether a variable is among those of a host, but not from the command line."""
+    return variable in variables_of_host and variable not in load_extra_vars(DataLoader())

@@ -7,9 +7,9 @@ from __future__ import annotations
 
 import ctypes
 import signal
-from collections.abc import Mapping
+from collections.abc import Container, Mapping
 from contextlib import suppress
-from typing import Any, ClassVar
+from typing import Any, ClassVar, cast
 
 from ansible import constants
 from ansible.errors import AnsibleActionFail
@@ -39,7 +39,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.shar
 from ansible_collections.kubeblocks.multicluster.plugins.plugin_utils._accepted import (
     LASTING,
     ONCE,
-    is_once_in_inventory,
+    is_in_inventory,
     parse_ids,
 )
 
@@ -82,6 +82,7 @@ class InProcess(ActionBase):  # type: ignore[misc]
 
     def _run_module(self, arguments: dict[str, Any], task_vars: dict[str, Any]) -> dict[str, Any]:
         """Run the module with these options, here or in a process of its own, and return its result."""
+        _require_known_keys(self.SPEC, arguments)
         if self._belongs_here(task_vars):
             return execute(type(self).RUN, self._make_module(arguments, task_vars))
         if issubclass(self.SPEC, SharedSpec):  # on another host the module cannot find the ID of this run
@@ -155,6 +156,11 @@ class InProcess(ActionBase):  # type: ignore[misc]
                 value = self._read_variables(list_options(option.record), task_vars, entry)
             else:
                 continue
+            if value and option.is_for_one_run and is_in_inventory(option.variable, _get_host_variables(task_vars)):
+                raise AnsibleActionFail(
+                    f"Nothing was done, because {option.variable} is set in the inventory, where it would give up data "
+                    "in later runs too. Remove it there, and give it with -e."
+                )
             if value or (value is not None and not option.omits_empty):
                 options[name] = value
         return options
@@ -167,7 +173,7 @@ class InProcess(ActionBase):  # type: ignore[misc]
         """
         lasting = parse_ids(self._templar.template(task_vars.get(LASTING)))
         once = parse_ids(self._templar.template(task_vars.get(ONCE)))
-        is_misplaced = bool(once) and is_once_in_inventory(task_vars["hostvars"][task_vars["inventory_hostname"]])
+        is_misplaced = bool(once) and is_in_inventory(ONCE, _get_host_variables(task_vars))
         if mistakes := check_accepted(lasting, once, is_once_in_inventory=is_misplaced):
             raise AnsibleActionFail("\n".join(mistakes))
         return lasting + once
@@ -244,6 +250,29 @@ class ForEachDatabase(InProcess):
             namespace = entry.get("etcd", entry["key"]).partition("/")[0]
             arguments["credentials_secret"] = {**secret, "namespace": namespace}
         return arguments
+
+
+def _get_host_variables(task_vars: Mapping[str, Any]) -> Container[str]:
+    """Return the variables that the task's host has from the inventory and from the command line."""
+    return cast("Container[str]", task_vars["hostvars"][task_vars["inventory_hostname"]])
+
+
+def _require_known_keys(spec: type[Spec], arguments: Mapping[str, Any]) -> None:
+    """Raise AnsibleActionFail if an entry that can have a password has an unknown key, without showing that key.
+
+    Ansible would show it, and after a missing space, as in ``password:secret``, the key is the password.
+    """
+    for name, declared in list_options(spec).items():
+        known = list_options(declared.entries) if declared.entries else {}
+        entries = arguments.get(name)
+        if not isinstance(entries, list) or not any(each.is_secret for each in known.values()):
+            continue
+        for number, entry in enumerate(entries, 1):
+            if not isinstance(entry, Mapping) or entry.keys() - known.keys():
+                raise AnsibleActionFail(
+                    f"entry {number} of {name} can only have the keys {', '.join(known)}. What else it has is not "
+                    "shown, because it may be a password. Check that a space follows each colon."
+                )
 
 
 def _describe_outcome(result: Mapping[str, Any]) -> str:

@@ -10,6 +10,9 @@ import pytest
 from ansible.errors import AnsibleActionFail
 from ansible.template import Templar, trust_as_template
 
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.postgresql import PostgresqlSpec
+from ansible_collections.kubeblocks.multicluster.plugins.plugin_utils._action import _require_known_keys
+
 VARIABLES = {
     "inventory_hostname": "east",
     "group_names": ["control_plane"],
@@ -87,3 +90,20 @@ def test_entry_of_a_database_wins_over_variables_and_loses_to_the_task() -> None
 def test_false_and_zero_are_values() -> None:
     assert read_inventory("etcd_cluster", {}, etcd_tls=False)["tls"] is False
     assert read_inventory("postgresql_cluster", {}, {"drain_seconds": 0})["drain_seconds"] == 0
+
+
+@pytest.mark.parametrize(
+    ("name", "variable"), [("database_repair", "repair_new_volumes"), ("database_restore", "restore_give_up")]
+)
+def test_members_to_give_up_are_refused_in_an_inventory(name: str, variable: str) -> None:
+    members: dict[str, Any] = {variable: ["db-postgresql-1"]}
+    assert ["db-postgresql-1"] in read_inventory(name, {}, **members).values()
+    with pytest.raises(AnsibleActionFail, match=f"{variable} is set in the inventory"):
+        read_inventory(name, {}, **members, hostvars={"east": members})
+
+
+@pytest.mark.parametrize("user", [{"name": "shop", "password:hunter22": None}, "shop password:hunter22"])
+def test_unknown_key_of_a_user_is_not_shown(user: Any) -> None:
+    with pytest.raises(AnsibleActionFail, match="entry 2 of users can only have the keys") as error:
+        _require_known_keys(PostgresqlSpec, {"users": [{"name": "app", "password": "x"}, user]})
+    assert "hunter22" not in str(error.value)

@@ -33,10 +33,13 @@ class _File:
     mode: int
 
     def is_written(self) -> bool:
-        """Return whether the file exists with exactly this text and these permissions."""
-        if not self.path.is_file():
+        """Return whether this is a regular file of this user, with exactly this text and these permissions."""
+        try:
+            found = self.path.lstat()
+        except FileNotFoundError:
             return False
-        return stat.S_IMODE(self.path.stat().st_mode) == self.mode and self.path.read_bytes() == self.text.encode()
+        is_own = found.st_mode == stat.S_IFREG | self.mode and found.st_uid == os.geteuid()
+        return is_own and self.path.read_bytes() == self.text.encode()
 
     def write(self) -> None:
         """Replace the file in one step, so that a client never reads half of it, and nobody else reads a key.

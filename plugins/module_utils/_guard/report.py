@@ -1,4 +1,5 @@
 # Private to this collection.
+# pylint: disable=unidiomatic-typecheck  # for isinstance, True would be a number
 """Define the one record in which a member tells the playbooks about itself.
 
 The guard prints the record, and the playbooks read it. Both sides import this file, but they can be of different

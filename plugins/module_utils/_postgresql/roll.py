@@ -13,6 +13,7 @@ from .._kube.client import Client
 from .._kube.errors import ApiError, ModuleError
 from .._kube.objects import restrict_to
 from .._kube.ownership import is_being_deleted
+from .._kube.reading import end_reading
 from .._kube.wait import wait_until
 from .._kubeblocks.roll import Roll, get_pod_path
 from .._kubeblocks.rules.cluster_object import parse_database
@@ -93,6 +94,7 @@ class MemberRoll(Roll):
         while not ((primary := self.members.primary) and primary.roles and primary.pod not in self.members.unanswered):
             if time.monotonic() > end:
                 raise ModuleError(f"{self.database.key}: cannot {purpose}: no primary answers. Check its log.")
+            end_reading()
             time.sleep(1)
             self.read()
         return primary
@@ -313,6 +315,7 @@ class SetupRoll(MemberRoll):
             # Patroni does not pass on what it has got while PostgreSQL was starting.
             for pod, member in self.members.by_pod.items():
                 if member.settings and not member.has_loaded(self.setup):
+                    end_reading()
                     send(self.get_client(pod), self.database.namespace, pod, "POST reload", {})
 
     def apply_settings(self) -> None:

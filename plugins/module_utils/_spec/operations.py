@@ -92,9 +92,10 @@ class RestoreSpec(ClusterSpec, StoreSpec):
     )
     give_up: list[str] = option(
         "The lost members, by the names of their Pods, exactly. Writes that only they have are lost. For a "
-        "PostgreSQL, those that cannot start.",
+        "PostgreSQL, those that cannot start. It is refused in an inventory.",
         default=[],
         variable="restore_give_up",
+        is_for_one_run=True,
     )
     wait_timeout: int = option(
         "Seconds to wait for lost members if C(restore_give_up) is empty.", default=600, variable="restore_wait_timeout"
@@ -118,9 +119,11 @@ class RepairSpec(ClusterSpec):
         names_contexts=True,
     )
     new_volumes: list[str] = option(
-        "Members whose volume is full, broken, lost, or smaller than C(etcd_storage). It is deleted and created again.",
+        "Members whose volume is full, broken, lost, or smaller than C(etcd_storage). It is deleted and created "
+        "again. This is refused in an inventory.",
         default=[],
         variable="repair_new_volumes",
+        is_for_one_run=True,
     )
     storage: str = option("Size of new volumes. By default as before.", default="")
     compact: bool = option(

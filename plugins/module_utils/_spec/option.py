@@ -1,4 +1,5 @@
 # Private to this collection.
+# pylint: disable=invalid-field-call  # this file makes the fields for the dataclasses of other files
 """Declare an option once, as a field of a dataclass, and derive all else from that declaration.
 
 A spec is a frozen dataclass whose fields are made by ``option``. The annotation of a field is the type of the option.
@@ -44,6 +45,7 @@ class Option:
     role_default: Any = UNSET  # the default of the variable, if it is not ``default``. It may be a template
     is_per_database: bool = False  # whether an entry of etcd_clusters or postgresql_clusters can override the variable
     names_contexts: bool = False  # whether people write contexts here, which may be the names of hosts
+    is_for_one_run: bool = False  # whether the variable gives up data, so that an inventory must not have it
     omits_empty: bool = False  # whether an empty or zero variable leaves the option unset
     annotation: Any = None  # the type of the field, without None. ``list_options`` fills it in
 

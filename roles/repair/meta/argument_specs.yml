@@ -21,7 +21,7 @@ argument_specs:
         default: []
       repair_new_volumes:
         description: Members whose volume is full, broken, lost, or smaller than C(etcd_storage).
-          It is deleted and created again.
+          It is deleted and created again. This is refused in an inventory.
         type: list
         elements: str
         default: []

@@ -33,7 +33,8 @@ argument_specs:
         default: {}
       restore_give_up:
         description: The lost members, by the names of their Pods, exactly. Writes that
-          only they have are lost. For a PostgreSQL, those that cannot start.
+          only they have are lost. For a PostgreSQL, those that cannot start. It is refused
+          in an inventory.
         type: list
         elements: str
         default: []
