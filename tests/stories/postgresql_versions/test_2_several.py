@@ -95,7 +95,7 @@ def test_only_the_database_that_differs_is_changed(lab: Lab) -> None:
     """Check a change that needs no write to an API server, so that reading side by side cannot overlook it."""
     write_inventory(lab, ORDERS, BILLING | {"databases": [{"name": "invoices"}]})
     output = succeed(lab, "site")
-    assert dict(re.findall(r"^(\S+): (changed|nothing to change)$", output, re.MULTILINE)) == {
+    assert dict(re.findall(r"(\S+/\S+): (changed|nothing to change) ", output)) == {
         "etcd/first": "nothing to change",
         "other/second": "nothing to change",
         "postgresql/orders": "nothing to change",
