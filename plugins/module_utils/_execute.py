@@ -6,7 +6,6 @@ from __future__ import annotations
 import time
 import traceback
 from collections.abc import Callable, Mapping
-from concurrent.futures import ThreadPoolExecutor
 from copy import deepcopy
 from dataclasses import replace
 from typing import Any
@@ -17,6 +16,7 @@ from ._contexts import use_operator_names
 from ._kube.credential_plugin import limited_plugins
 from ._kube.errors import ApiError, ModuleError
 from ._kube.kubeconfig import IMPORT_ERROR, temporary_key_files
+from ._kube.parallel import map_parallel
 from ._kube.reading import end_reading, start_reading
 from ._kubeblocks.identity import verify_identity
 from ._module import Module
@@ -31,7 +31,6 @@ MISSING_LIBRARY = (
 OUTPUT = "output_lines"  # in the result of another process, for the action to display
 RunFunction = Callable[[Module[Any]], dict[str, Any]]
 _PATIENCE_SECONDS = 60
-_AT_ONCE = 6  # so many databases are read side by side
 _MOST_REPETITIONS = 30  # a connection fails after 5 s, and one task can meet several outages
 _WITH_OWN_CHECK: set[RunFunction] = set()
 
@@ -116,9 +115,9 @@ def read_side_by_side(run: RunFunction, modules: Mapping[str, Module[Any]]) -> d
             result = _run_for_result(run, reader)
         return None if reading.has_ended or result.get("failed") else result
 
-    with temporary_key_files(), limited_plugins(), ThreadPoolExecutor(_AT_ONCE) as pool:
-        results = zip(modules, pool.map(read, modules.values()), strict=True)
-        return {key: result for key, result in results if result}
+    with temporary_key_files(), limited_plugins():
+        results = map_parallel(read, list(modules.values()))
+    return {key: result for key, result in zip(modules, results, strict=True) if result}
 
 
 def _run_for_result(run: RunFunction, module: Module[Any]) -> dict[str, Any]:

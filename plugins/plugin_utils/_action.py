@@ -240,8 +240,8 @@ class ForEachDatabase(InProcess):
         """Return the options for one database: those of the task without ``entries``, and those of the inventory.
 
         ``entry`` is the database's entry from the filter ``databases``. It gives ``namespace``, ``name`` and ``etcd``,
-        and its settings win over the variables. A ``credentials_secret`` gets the namespace of the etcd, or of the
-        coordinator.
+        and its settings win over the variables. A ``credentials_secret`` gets the namespace of the etcd itself, or for
+        a PostgreSQL that of its coordinator.
         """
         arguments = {**self._task.args, **self._read_inventory(task_vars, entry)}
         del arguments["entries"]

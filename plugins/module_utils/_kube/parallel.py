@@ -5,7 +5,8 @@ from __future__ import annotations
 
 import threading
 import time
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Sequence
+from concurrent.futures import ThreadPoolExecutor
 from contextvars import copy_context
 from typing import TypeVar
 
@@ -13,6 +14,7 @@ from .errors import ApiError, ModuleError
 
 Key = TypeVar("Key")
 Answer = TypeVar("Answer")
+_AT_ONCE = 6  # so many databases are read side by side
 
 
 def query_all(
@@ -51,6 +53,18 @@ def query_all(
         {key: completed[key] for key in pending if key in completed},
         {key: failed.get(key, late) for key in pending if key not in completed},
     )
+
+
+def map_parallel(function: Callable[[Key], Answer], items: Sequence[Key]) -> list[Answer]:
+    """Call a function for each item, in at most six threads, and return the results in the order of the items.
+
+    There is no deadline, and an exception of the function is raised here. The threads do not belong to the caller's
+    reading.
+    """
+    if len(items) == 1:
+        return [function(items[0])]
+    with ThreadPoolExecutor(_AT_ONCE) as pool:
+        return list(pool.map(function, items))
 
 
 def run_limited(call: Callable[[], Answer], seconds: float) -> Answer:

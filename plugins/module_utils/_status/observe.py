@@ -4,12 +4,11 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Callable, Mapping, Sequence
-from concurrent.futures import ThreadPoolExecutor
+from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from functools import cache, partial
-from typing import Any, TypeVar
+from typing import Any
 
 from .._backup.record import describe_last_backups
 from .._contexts import Contexts
@@ -22,7 +21,7 @@ from .._kube.errors import ApiError, get_reason, is_access_problem
 from .._kube.networks import is_host
 from .._kube.objects import collection_path, decode_secret
 from .._kube.ownership import make_selector
-from .._kube.parallel import query_all, run_limited
+from .._kube.parallel import map_parallel, query_all, run_limited
 from .._kubeblocks.cluster_copies import check_copies
 from .._kubeblocks.clusters import cluster_path, get_cluster_phase
 from .._kubeblocks.engine import Engine
@@ -47,9 +46,6 @@ from .rules.findings import ContextState, DatabaseStatus, States, get_control_pl
 
 _ELECTION_SECONDS = 3.0
 _EXEC_SECONDS = 4.0
-_AT_ONCE = 6  # so many databases are queried in parallel
-Item = TypeVar("Item")
-Result = TypeVar("Result")
 Samples = Mapping[Engine, Sequence[MemberSample]]  # those of one database in one data plane, by the engine of the Pods
 _SECONDS = 30.0
 
@@ -99,16 +95,8 @@ def observe(contexts: Connections, spec: StatusSpec) -> StatusObservation:
     if any(each.coordinator for each in found.statuses):
         with suppress(ApiError):  # the credential may not read them
             links = read_links(contexts.client(contexts.control), spec.operator_namespace)
-    statuses = _map_parallel(partial(_inspect, contexts, found, links), found.statuses)
+    statuses = map_parallel(partial(_inspect, contexts, found, links), found.statuses)
     return replace(found, statuses=statuses, undeclared=undeclared)
-
-
-def _map_parallel(function: Callable[[Item], Result], items: Sequence[Item]) -> list[Result]:
-    """Call a function for each item, in at most six threads, and return the results in the order of the items."""
-    if len(items) == 1:
-        return [function(items[0])]
-    with ThreadPoolExecutor(_AT_ONCE) as pool:
-        return list(pool.map(function, items))
 
 
 def _observe_once(contexts: Contexts, spec: StatusSpec, keys: Sequence[str], seconds: float) -> StatusObservation:
@@ -124,9 +112,9 @@ def _observe_once(contexts: Contexts, spec: StatusSpec, keys: Sequence[str], sec
         read_version(client)  # so that a dead cluster costs one timeout, and not one for each database
         state: ContextState = {"error": ""}
         if contexts[context].plane == "control":
-            found = _map_parallel(lambda key: client.get(cluster_path(*key.split("/"))), keys)
+            found = map_parallel(lambda key: client.get(cluster_path(*key.split("/"))), keys)
             return state | _read_operator(client, spec), dict(zip(keys, found, strict=True))
-        members = _map_parallel(lambda key: _read_members(client, _select(spec, key), seconds), keys)
+        members = map_parallel(lambda key: _read_members(client, _select(spec, key), seconds), keys)
         return state, dict(zip(keys, members, strict=True))
 
     answers, problems = query_all(contexts, query, spec.request_timeout * (3 + 3 * len(keys)))
