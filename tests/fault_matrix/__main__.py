@@ -62,8 +62,8 @@ def _list_for_postgresql(options: argparse.Namespace, existing: list[rows.Row]) 
 def measure(options: argparse.Namespace) -> int:
     """Prepare the lab, and measure the missing rows until none is left or the time is over.
 
-    Each row is appended to ``rows.jsonl``. Returns the exit code: 1 as soon as the lab is not healthy after a fault,
-    otherwise 0.
+    Each row is appended to ``rows.jsonl``. Returns the exit code: 1 as soon as an acknowledged write is lost or the lab
+    is not healthy after a fault, otherwise 0.
     """
     from fault_matrix import postgresql, runs, testbed
 
@@ -80,8 +80,8 @@ def measure(options: argparse.Namespace) -> int:
             )
         rows.append(row)
         testbed.log(format_row(row))
-        if kind != rows.VERDICT and not row["state"].startswith(testbed.HEALTHY):
-            sys.stderr.write(f"bench: the lab is not healthy after {fault}: {row['state']}\n")
+        if failure := rows.find_failure(row):
+            sys.stderr.write(f"fault-matrix: {failure}\n")
             return 1
     return 0
 

@@ -12,9 +12,9 @@ from typing import Any
 
 from fault_matrix.kinds import POSTGRESQL_KINDS, SHORT, VICTIM, Kind
 from fault_matrix.outcome import Outcome, describe_outcome, parse_output
-from fault_matrix.rows import POSTGRESQL, Row
+from fault_matrix.rows import HEALTHY, POSTGRESQL, Row
 from fault_matrix.runs import describe_verdicts, make_origin
-from fault_matrix.testbed import HEALTHY, log
+from fault_matrix.testbed import log
 from helpers import postgresql, written_rows
 from helpers.etcd_repairs import succeed
 from helpers.failover import SHORT_WINDOW, get_marks, retry_until_unmarked, run_with_short_window

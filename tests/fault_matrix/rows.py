@@ -18,6 +18,7 @@ from fault_matrix import ROOT
 ROWS = ROOT / "tests" / "fault_matrix" / "rows.jsonl"
 FAULT, VERDICT, POSTGRESQL = "fault", "verdict", "postgresql"  # kinds of rows
 
+HEALTHY = "healthy"  # the beginning of the state of a lab that has recovered
 Row = dict[str, Any]
 
 
@@ -30,6 +31,18 @@ def append(row: Row, path: Path = ROWS) -> None:
     """Append a measured row to the file, as one line of JSON."""
     with path.open("a") as file:
         file.write(json.dumps(row, ensure_ascii=False) + "\n")
+
+
+def find_failure(row: Row) -> str:
+    """Return why a measured row must end the run with an error, or "" if it need not.
+
+    The reasons are a lost write that had been acknowledged, and a lab that has not become healthy again.
+    """
+    if row["kind"] == VERDICT:
+        return ""
+    if row["lost"]:
+        return f"{row['lost']} acknowledged writes were lost after {row['fault']}"
+    return "" if row["state"].startswith(HEALTHY) else f"the lab is not healthy after {row['fault']}: {row['state']}"
 
 
 def list_missing(

@@ -16,7 +16,7 @@ from fault_matrix import ROOT, testbed
 from fault_matrix.kinds import BY_NAME, INTACT, OBSERVER, SECOND_VICTIM, SHORT, VICTIM, Kind
 from fault_matrix.outcome import describe_outcome
 from fault_matrix.procedures import PROCEDURES, FaultRun
-from fault_matrix.rows import FAULT, VERDICT, Row
+from fault_matrix.rows import FAULT, HEALTHY, VERDICT, Row
 from helpers.etcd_clients import Writer, etcdctl
 from helpers.failover import get_marks
 from helpers.waiting import poll
@@ -125,7 +125,7 @@ def _recover(run: FaultRun) -> str:
         notes.append("site updated the Helm release" if is_updated else "the Helm release is outdated")
     if not problems and testbed.change_canary(120).served is None:
         problems = ["the change of the canary was not served"]
-    return "; ".join([*(problems or [testbed.HEALTHY]), *notes])
+    return "; ".join([*(problems or [HEALTHY]), *notes])
 
 
 def measure_verdicts(name: str, number: int) -> Row:

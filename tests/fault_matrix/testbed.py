@@ -54,7 +54,6 @@ REPLICAS = 5
 SITE = {**LOAD_BALANCER_VARIABLES, "etcd_version": ETCD_VERSION, "etcd_replicas": REPLICAS, "failover_samples": 5}
 TOOLS_IMAGE = f"{REGISTRY}/apecloud/kubeblocks-tools:1.0.2"
 CANARY = failover.CANARY
-HEALTHY = "healthy"
 _TIMEOUT = 240.0
 _CHANGE_ANNOTATION = "kubeblocks.multicluster/change"
 # Refusals while a returned context recovers: not ALIVE for long enough, or members that do not respond yet.

@@ -228,3 +228,9 @@ def test_table_without_rows() -> None:
 def test_page_has_the_current_rows() -> None:
     page = table.PAGE.read_text()
     assert page == table.replace_tables(page, rows.read())
+
+
+def test_lost_writes_and_a_broken_lab_end_the_run() -> None:
+    assert rows.find_failure(make_row()) == rows.find_failure({"kind": rows.VERDICT}) == ""
+    assert rows.find_failure(make_row(lost=2)) == "2 acknowledged writes were lost after partition"
+    assert rows.find_failure(make_row(state="canary Failed")).endswith("after partition: canary Failed")
