@@ -11,6 +11,7 @@ import pytest
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.leader import EtcdLeaderMove
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.repair import repair as repair_module
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.repair.disks import EXISTING, SET_STATE
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.repair.observe import Observer
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.repair.repair import Repair, await_quorum
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.repair.rules.report import (
@@ -161,6 +162,14 @@ def test_runs_that_are_killed_after_each_change(start: Start) -> None:
     assert repair(etcd) == ([f"{etcd.pods[2].name}: {DESCRIPTIONS[PROTECT]}"], [])
     assert repair(etcd) == ([], [])
     assert have_all_data(etcd, "before")
+
+
+def test_only_member_is_protected(start: Start) -> None:
+    """Check that a repair needs no second member to keep a voter from starting with an empty disk."""
+    etcd = start(1)
+    observation = Observer(etcd.clients, etcd.database, ()).observe()
+    observation.survivor_pod.run_script("a script that lets etcd join", SET_STATE, STATE=EXISTING)
+    assert repair(etcd) == ([f"{etcd.pods[0].name}: {DESCRIPTIONS[PROTECT]}"], [])
 
 
 def test_two_lost_disks_of_five(start: Start) -> None:

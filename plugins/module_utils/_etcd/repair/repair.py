@@ -176,8 +176,8 @@ class Repair:
     def _change(self, action: str, step: Step) -> None:
         """Carry out ``action``, in place of the step's own action, for the member of a step.
 
-        REMOVE, ADD (as a learner), PROMOTE and DISARM run etcdctl in another, healthy member, which must exist for
-        every action. Before REMOVE and ADD, a member with an empty disk is kept from starting.
+        REMOVE, ADD (as a learner), PROMOTE and DISARM run etcdctl in a healthy member, and prefer another one than
+        that of the step. Before REMOVE and ADD, a member with an empty disk is kept from starting.
 
         PROTECT forbids a start with an empty disk. START lets a learner join. EMPTY deletes the member's data and
         restarts etcd, but keeps the data under another name if it belongs to another etcd or a restore may have given
@@ -185,7 +185,7 @@ class Repair:
         """
         observation = self.observation
         member_id = f"{int(step.member_id or 0):x}"
-        survivor = observation.pods.reachable[observation.choose_survivor(step.pod)]
+        survivor = observation.pods.reachable[observation.choose_survivor(step.pod) or observation.survivor]
         listed = observation.facts.listed
         disk = observation.disks.get(step.pod)
         if action in (REMOVE, ADD) and disk and not disk.member_id:
