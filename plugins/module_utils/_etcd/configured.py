@@ -93,9 +93,16 @@ class ConfiguredEtcd(RunningEtcd):
     def read_sizes(self) -> dict[str, dict[str, int]]:
         """Return, by Pod, a dictionary with the ``free``, ``database`` and ``log`` bytes of each member's volume.
 
-        A member whose volume cannot be measured is left out, without an error.
+        Raises ModuleError if a volume cannot be measured, because a new quota might not fit into it.
         """
-        return query_all(self.database.pods, lambda name: read_sizes(self.get_pod(name)), 2 * _SECONDS)[0]
+        sizes, problems = query_all(self.database.pods, lambda name: read_sizes(self.get_pod(name)), 2 * _SECONDS)
+        if problems:
+            lines = "".join(f"\n  {pod}: {get_reason(problem)}" for pod, problem in problems.items())
+            raise ModuleError(
+                f"{self.database.key}: cannot check whether the new quota fits, so nothing was changed. Run again when "
+                f"the volumes of these members can be measured:{lines}"
+            )
+        return sizes
 
     def list_outdated(self, used: Mapping[str, Mapping[str, str]], settings: Mapping[str, str]) -> list[str]:
         """List the Pods of the members that were started with other values than ``settings``, with the leader last.
@@ -255,10 +262,9 @@ def change_settings_of(module: Module[EtcdSpec], etcd: ConfiguredEtcd, source: s
     """Choose and check new settings for an etcd, write them, and restart the members that need them.
 
     ``source`` is the present etcd.conf in the control plane. Returns ``changed``, ``settings``, the ``restarted`` Pods,
-    ``round_trip`` in milliseconds, and ``diff``. A new quota is not checked against the members whose volumes cannot be
-    measured. It warns if a volume has no room for two databases as large as a new quota. In check mode nothing is
-    changed. Raises ModuleError before any change if the settings are invalid, or if a new quota does not fit the data
-    or the volumes.
+    ``round_trip`` in milliseconds, and ``diff``. It warns if a volume has no room for two databases as large as a new
+    quota. In check mode nothing is changed. Raises ModuleError before any change if the settings are invalid, or if a
+    new quota is not known to fit the data and the volumes.
     """
     spec = module.spec
     current = read_settings(source)

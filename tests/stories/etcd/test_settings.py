@@ -106,3 +106,15 @@ def test_no_member_restarts_while_another_is_away(pods: LocalPods) -> None:
     with pytest.raises(ModuleError, match="The members after it were not restarted"):
         etcd.restart(settings, 5.0)
     assert {pod.name: pod.container for pod in pods.pods} == previous
+
+
+def test_new_quota_is_refused_if_a_volume_cannot_be_measured(pods: LocalPods, monkeypatch: pytest.MonkeyPatch) -> None:
+    etcd = make_etcd(pods)
+    assert len(etcd.read_sizes()) == 3
+
+    def fail(*_arguments: Any, **_options: Any) -> None:
+        raise ApiError("k8s-3", "exec in", "Pod", "no answer")
+
+    monkeypatch.setattr(pods.pods[2], "execute", fail)
+    with pytest.raises(ModuleError, match=f"(?s)cannot check whether the new quota fits.*{pods.pods[2].name}"):
+        etcd.read_sizes()
