@@ -69,15 +69,12 @@ def split_server(server: str) -> tuple[str, int]:
 
 
 def find_server_problem(server: str) -> str:
-    """Return why a text cannot be parsed as the URL of an API server, or "" if it can.
-
-    Only the syntax of a port or an IPv6 address can fail. A text without a scheme or a host passes.
-    """
+    """Return why a text is no URL of an API server, or "" if it is one, such as ``https://[fd00::1]:6443``."""
     try:
-        split_server(server)
+        host, _port = split_server(server)
     except ValueError as problem:
         return str(problem)
-    return ""
+    return "" if host and urlsplit(server).scheme == "https" else "it does not begin with https:// and a host"
 
 
 Network = Any  # an IPv4Network or IPv6Network

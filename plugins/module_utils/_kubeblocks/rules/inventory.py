@@ -38,7 +38,7 @@ def check_inventory(contexts: Sequence[ContextSpec]) -> list[Finding]:
             "Set it to https://host:port, with an IPv6 address in brackets",
         )
         for context in contexts
-        if (problem := find_server_problem(context.server or ""))
+        if context.server and (problem := find_server_problem(context.server))
     ]
     findings += [
         finding

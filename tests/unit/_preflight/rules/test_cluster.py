@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from functools import partial
 from typing import Any
 
 import pytest
@@ -117,6 +118,14 @@ CASES: dict[str, tuple[Callable[[], list[Finding]], Summary]] = {
         lambda: check_hosts(make_servers("https://fd00::1:6443")),
         [("inventory.server", "host-1", Severity.FAIL)],
     ),
+    "inventory: no server": (lambda: check_hosts(make_servers("")), []),
+    **{
+        f"inventory: server {server}": (
+            partial(check_hosts, make_servers(server)),
+            [("inventory.server", "host-1", Severity.FAIL)],
+        )
+        for server in ("10.0.0.1:6443", "api.example.com", "https://", "http://api.example.com")
+    },
     "inventory: another name than the recorded one": (
         lambda: check_hosts(make_named("north")),
         [("inventory.context_renamed", A, Severity.FAIL)],
