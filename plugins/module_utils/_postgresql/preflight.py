@@ -82,12 +82,13 @@ def _try_in_pods(
 ) -> list[Finding]:
     """Try the image, the parameters and the store in temporary Pods, and return the findings.
 
-    Clusters without a ready node are skipped, because no node is ready without a network, which ``site`` may have to
-    install first. Earlier backups of the same name are no finding here, because ``restore`` needs what ``site``
-    installs.
+    Marked clusters are skipped. So are clusters without a ready node, because no node is ready without a network, which
+    ``site`` may have to install first. Earlier backups of the same name are no finding here, because ``restore`` needs
+    what ``site`` installs.
     """
     available = connect_unmarked(module)
-    clients = {name: available[name] for name in database.placement if _has_ready_node(available[name])}
+    placed = {name: available[name] for name in database.placement if name in available}
+    clients = {name: client for name, client in placed.items() if _has_ready_node(client)}
     if not clients:
         return []
     first = next(iter(clients.values()))
