@@ -127,10 +127,11 @@ def run(module: Module[RestoreSpec]) -> dict[str, Any]:
     elif module.check_mode and spec.folder:
         _show_backups(module, control)
     database = read_database(control, spec)
-    dependents = list_dependents(control, key)
     if get_engine(database.definition) is POSTGRESQL:
+        dependents = []
         result = alone.restore(module, database)
     else:
+        dependents = list_dependents(control, key)
         result = restore_etcd(module, database, [get_setup(cluster).prefix for cluster in dependents])
     if dependents and spec.backup and result["changed"]:
         names = ", ".join(cluster["metadata"]["name"] for cluster in dependents)
