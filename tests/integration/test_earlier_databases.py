@@ -21,6 +21,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._failover 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ModuleError
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.objects import object_path
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.cluster_copies import save_copy
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.marks import MARKS_CONFIG_MAP
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.missing_objects import (
     create_missing_objects,
 )
@@ -209,3 +210,29 @@ def test_address_of_a_node_that_is_a_command(lab: Lab, state: str) -> None:
 
     assert "127.0.0.9" in list_addresses("127.0.0.9")
     assert "127.0.0.9" not in list_addresses("127.0.0.9\n{ id; } #")
+
+
+def read_problems(lab: Lab, name: str, **options: Any) -> str:
+    """Return all that the module ``status_info`` reports as problems or advises for a database, as one text."""
+    names = {"contexts": make_contexts(lab), "namespace": NAMESPACE, "name": name, "request_timeout": 60}
+    report = call_module("status_info", {**names, **options})["status_report"]
+    return "\n".join(report["summary"] + report["problems"])
+
+
+def test_status_misses_the_copies_of_databases_in_the_inventory(lab: Lab) -> None:
+    leave(lab, "uncopied", copies=["k8s-1"], volumes=[])
+    components = [{"name": "etcd", "componentDef": "etcd-3", "replicas": 3}]
+    with create_objects(lab, "control", make_cluster(NAMESPACE, "uncopied", "k8s-1,k8s-2", componentSpecs=components)):
+        missing = f"(k8s-.): ConfigMap {NAMESPACE}/uncopied-cluster-copy is missing"
+        assert re.findall(missing, read_problems(lab, "uncopied")) == ["k8s-2"]
+        undeclared = read_problems(lab, "other", everything=True)
+        assert "uncopied" in undeclared and not re.search(missing, undeclared)
+
+
+def test_control_plane_with_an_invalid_record_of_marks_does_not_look_dead(lab: Lab) -> None:
+    metadata = {"namespace": NAMESPACE, "name": MARKS_CONFIG_MAP}
+    record = {"apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata, "data": {"marks": "{"}}
+    with create_objects(lab, "control", record):
+        text = read_problems(lab, "any", operator_namespace=NAMESPACE)
+    assert f"control: cannot read ConfigMap {NAMESPACE}/{MARKS_CONFIG_MAP}: its content is invalid" in text
+    assert "it does not respond" not in text

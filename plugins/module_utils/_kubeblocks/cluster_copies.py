@@ -104,15 +104,21 @@ def list_copies(client: Client) -> dict[str, dict[str, Any]]:
     return {_get_key(copy): copy for copy in copies if copy}
 
 
-def check_copies(client: Client, cluster: Mapping[str, Any]) -> list[Finding]:
-    """Return warnings if the copy of a Cluster in one data plane is outdated, or a ConfigMap only looks like a copy.
+def check_copies(client: Client, cluster: Mapping[str, Any], *, is_declared: bool) -> list[Finding]:
+    """Return warnings if one data plane's copy of a Cluster is missing or outdated, or a ConfigMap looks like a copy.
 
-    A missing copy causes no warning. ConfigMaps that only look like a copy are reported from all namespaces, whichever
+    A copy is only missed in a data plane of the Cluster's placement, and only with ``is_declared``, which says that
+    the inventory has the database. ConfigMaps that only look like a copy are reported from all namespaces, whichever
     Cluster they name. Raises ApiError.
     """
     expected = make_manifest(cluster)
     findings = []
-    for body in _list_config_maps(client):
+    config_maps = _list_config_maps(client)
+    path = f"{expected['metadata']['namespace']}/{_get_name(expected)}"
+    if is_declared and client.context in get_placement(cluster) and path not in map(_get_key, config_maps):
+        message = f"ConfigMap {path} is missing, from which a new control plane would take the Cluster"
+        findings.append(advise("status.missing_copy", client.context, message, commands.SITE))
+    for body in config_maps:
         copy = read_copy(body)
         if copy is None:
             message = f"ConfigMap {_get_key(body)}: it looks like the copy of a Cluster, but is none"

@@ -112,15 +112,14 @@ def connect_unmarked(module: Module) -> dict[str, Client]:
     return {name: contexts.client(name) for name in list_unmarked(module.spec, module.client())}
 
 
-def read_mark_state(client: Client, namespace: str, deployments: Sequence[Mapping[str, Any]]) -> dict[str, Any]:
-    """Read the record of marks, and return it together with the contexts in the operator's Deployments.
+def get_mark_state(recorded: Marks, deployments: Sequence[Mapping[str, Any]]) -> dict[str, Any]:
+    """Return what the record of marks and the operator's Deployments say about the contexts.
 
     The result is a dictionary with four keys. ``marked`` lists the contexts to treat as unavailable. ``marks`` has the
     entries of the active marks by context. ``disabled_contexts`` maps the name of each Deployment to the contexts that
     are disabled in it. ``operator_contexts`` lists the contexts that the first Deployment manages, and is empty without
-    one. Raises ApiError, and ModuleError if the record is invalid.
+    one.
     """
-    recorded = read_marks(client, namespace)
     return {
         "marked": get_unavailable_contexts(recorded, deployments),
         "marks": {name: recorded[name] for name in get_active_marks(recorded)},

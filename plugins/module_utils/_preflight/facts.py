@@ -27,7 +27,7 @@ from .._kube.ownership import is_own_object
 from .._kube.release_series import CURRENT, ReleaseSeries
 from .._kubeblocks.clusters import cluster_path, list_clusters
 from .._kubeblocks.context_record import get_control_plane_uid, read_record
-from .._kubeblocks.marks import read_mark_state
+from .._kubeblocks.marks import get_mark_state, read_marks
 from .._kubeblocks.operator import get_pod_settings, list_installed_operators, list_operator_deployments
 from .._kubeblocks.operator_secret import get_token_lifetimes, read_seconds_since_renewal
 from .._kubeblocks.permissions import POD_ROLE
@@ -221,7 +221,7 @@ def _read_operator(client: Client, scope: FactScope) -> dict[str, Any]:
     """
     deployments = list_operator_deployments(client, scope.namespace, scope.release)
     return {
-        **read_mark_state(client, scope.namespace, deployments),
+        **get_mark_state(read_marks(client, scope.namespace), deployments),
         "operator_pod": get_pod_settings(deployments),
         "pods": [read_operator_pods(client, scope.namespace, deployments, scope.charts)],
     }

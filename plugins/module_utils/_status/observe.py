@@ -17,7 +17,7 @@ from .._etcd.members import read_space
 from .._findings.finding import Finding
 from .._kube.client import Client
 from .._kube.cluster_info import read_version
-from .._kube.errors import ApiError, get_reason, is_access_problem
+from .._kube.errors import ApiError, ModuleError, get_reason, is_access_problem
 from .._kube.networks import is_host
 from .._kube.objects import collection_path, decode_secret
 from .._kube.ownership import make_selector
@@ -27,7 +27,7 @@ from .._kubeblocks.clusters import cluster_path, get_cluster_phase
 from .._kubeblocks.engine import Engine
 from .._kubeblocks.keepers import check_keeper
 from .._kubeblocks.links import check_links
-from .._kubeblocks.marks import read_mark_state
+from .._kubeblocks.marks import get_mark_state, read_marks
 from .._kubeblocks.members import query_member
 from .._kubeblocks.missing_objects import read_owners
 from .._kubeblocks.operator import list_operator_deployments
@@ -95,8 +95,8 @@ def observe(contexts: Connections, spec: StatusSpec) -> StatusObservation:
     if any(each.coordinator for each in found.statuses):
         with suppress(ApiError):  # the credential may not read them
             links = read_links(contexts.client(contexts.control), spec.operator_namespace)
-    statuses = map_parallel(partial(_inspect, contexts, found, links), found.statuses)
-    return replace(found, statuses=statuses, undeclared=undeclared)
+    found = replace(found, undeclared=undeclared)
+    return replace(found, statuses=map_parallel(partial(_inspect, contexts, found, links), found.statuses))
 
 
 def _observe_once(contexts: Contexts, spec: StatusSpec, keys: Sequence[str], seconds: float) -> StatusObservation:
@@ -210,7 +210,9 @@ def _inspect(
             with suppress(ApiError):
                 findings += check_keeper(client, status.database, is_marked=name in status.marked)
         with suppress(ApiError):
-            findings += list_refused(contexts.client(contexts.control), available, cluster, status.database)
+            control = contexts.client(contexts.control)
+            is_declared = status.name not in found.undeclared
+            findings += list_refused(control, available, cluster, status.database, is_declared=is_declared)
     if status.can_write:
         findings += engine.inspect(available, status.database, status.counted)
     elif status.samples and cluster:
@@ -224,14 +226,21 @@ def _read_operator(client: Client, spec: StatusSpec) -> ContextState:
     """Return what the control plane knows about the operator, the marks, the tokens, backups and restores.
 
     The keys are ``operator_ready``, ``operator_contexts``, ``disabled_contexts``, ``marked_contexts``, ``marks``,
-    ``backups``, ``unfinished_restores``, ``databases`` (empty without the option ``everything``), and ``tokens`` and
-    ``seconds_since_renewal`` if the credential may read them. Raises ApiError, and ModuleError if the record of marks
-    is invalid.
+    ``marks_error``, ``backups``, ``unfinished_restores``, ``databases`` (empty without the option ``everything``), and
+    ``tokens`` and ``seconds_since_renewal`` if the credential may read them. If the record of marks is invalid, only
+    the contexts that the operator skips count as marked. Raises ApiError.
     """
     namespace = spec.operator_namespace
     deployments = list_operator_deployments(client, namespace, spec.operator_release)
-    marks = read_mark_state(client, namespace, deployments)
+    try:
+        recorded = read_marks(client, namespace)
+        marks_error = ""
+    except ModuleError as problem:  # the control plane works, and must not look dead
+        recorded = {}
+        marks_error = str(problem).removeprefix(f"{client.context}: ").rstrip(".")
+    marks = get_mark_state(recorded, deployments)
     return {
+        "marks_error": marks_error,
         "marked_contexts": marks["marked"],
         "marks": marks["marks"],
         "disabled_contexts": marks["disabled_contexts"],
@@ -267,18 +276,20 @@ def _read_tokens(client: Client, spec: SharedSpec) -> ContextState:
 
 
 def list_refused(
-    control: Client, clients: Mapping[str, Client], cluster: Mapping[str, Any], database: Database
+    control: Client, clients: Mapping[str, Client], cluster: Mapping[str, Any], database: Database, *, is_declared: bool
 ) -> list[Finding]:
-    """Return a warning for each foreign Service with a database's labels, and each invalid or differing Cluster copy.
+    """Return a warning for each foreign Service with a database's labels, and for each wrong copy of its Cluster.
 
     ``clients`` are those of the data planes that respond, and a data plane that fails is skipped. ``cluster`` is the
-    Cluster in the control plane. Raises ApiError for the control plane.
+    Cluster in the control plane. A missing copy is only reported with ``is_declared``, for a database of the inventory.
+    Raises ApiError for the control plane.
     """
     owners = read_owners(control, database)
 
     def query(context: str) -> list[Finding]:
         path = collection_path("v1", "Service", database.namespace)
         services = clients[context].list(path, labels=make_selector(database.labels))
-        return find_foreign_services(context, services, owners) + check_copies(clients[context], cluster)
+        of_copies = check_copies(clients[context], cluster, is_declared=is_declared)
+        return find_foreign_services(context, services, owners) + of_copies
 
     return [finding for found in query_all(clients, query, _SECONDS)[0].values() for finding in found]

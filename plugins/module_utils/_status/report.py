@@ -28,6 +28,7 @@ from .rules.findings import (
     ContextState,
     DatabaseStatus,
     States,
+    check_record_of_marks,
     choose_verdict,
     find_expiring,
     find_failures,
@@ -111,12 +112,13 @@ def _list_errors(states: States, marked: Sequence[str]) -> list[Finding]:
 def _list_problems(observation: StatusObservation, replicas: int, others: Sequence[Finding]) -> list[Finding]:
     """Return the findings in ``others``, and further ones for all else that differs from a healthy installation.
 
-    The further findings are for an operator that is not ready, and for the alarms and the problems of each database's
-    members. Duplicates are dropped. A mark is no problem by itself, so the findings in ``others`` that only inform are
-    left out.
+    The further findings are for an operator that is not ready, for an invalid record of marks, and for the alarms and
+    the problems of each database's members. Duplicates are dropped. A mark is no problem by itself, so the findings in
+    ``others`` that only inform are left out.
     """
     problems = [each for each in others if each.severity != Severity.INFO]
     for name, state in observation.states.items():
+        problems += check_record_of_marks(name, state)
         if state.get("operator_ready") is False:
             problems.append(Finding("status.operator", name, "the operator is not ready"))
     for status in observation.statuses:

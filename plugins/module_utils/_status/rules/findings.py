@@ -39,6 +39,7 @@ class ContextState(TypedDict, total=False):
     operator_contexts: Sequence[str]  # those that the operator manages
     marked_contexts: Sequence[str]
     marks: Mapping[str, Mapping[str, Any]]  # the entry of each active mark in the record of marks
+    marks_error: str  # why the record of marks cannot be read, or ""
     disabled_contexts: Mapping[str, Sequence[str]]  # each Deployment of the operator → the contexts that it skips
     databases: Sequence[str]  # all of the control plane, as namespace/name, if they were asked for
     backups: Mapping[str, str]  # the last backup of each etcd, in words
@@ -225,11 +226,18 @@ def list_actions(statuses: Sequence[DatabaseStatus], states: States, late: Seque
     for status in stopped + writable:
         actions += status.select_findings(Severity.ACT)
     for name, state in states.items():
+        actions += check_record_of_marks(name, state)
         if state.get("operator_ready") is False:
             cure = "Run failover if a cluster is dead, or else site"
             message = "the operator is not ready"
             actions.append(Finding("status.operator", name, message, "", cure, Severity.ACT, commands.FAILOVER))
     return [*actions, *late] if unreachable else [*late, *actions]
+
+
+def check_record_of_marks(context: str, state: ContextState) -> list[Finding]:
+    """Return a list with one finding if this context is a control plane whose record of marks cannot be read."""
+    reason = state.get("marks_error")
+    return [Finding("status.invalid_marks", context, reason, severity=Severity.ACT)] if reason else []
 
 
 def _report_no_access(context: str) -> Finding:
