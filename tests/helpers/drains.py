@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
-import json
 from collections.abc import Iterator
 from contextlib import contextmanager
+from http import HTTPStatus
 from typing import Any, NamedTuple
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._guard.places import POOL_PORT
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ApiError
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.keeper_pod import is_ready
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.keepers import KEEPER_LABEL
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.objects import LABEL
@@ -91,6 +92,16 @@ def choose_proxy(lab: Lab, context: str) -> list[PodName]:
     return []
 
 
+@contextmanager
+def unless_gone() -> Iterator[None]:
+    """Ignore in the block that a Pod is not found, because a keeper can delete an ended Pod at any moment."""
+    try:
+        yield
+    except ApiError as problem:
+        if problem.status != HTTPStatus.NOT_FOUND:
+            raise
+
+
 def evict(lab: Lab, pod: PodName) -> None:
     """Request the eviction of a Pod, without waiting for its end."""
     body = {"apiVersion": "policy/v1", "kind": "Eviction", "metadata": {"name": pod.name}}
@@ -102,7 +113,8 @@ def drain(lab: Lab, context: str) -> None:
     pods = [*choose_proxy(lab, context), *list_pods(lab, context, KEEPER_LABEL), *list_members(context)]
     uids = {pod: uid for pod in pods if (uid := read_uid(lab, pod))}
     for pod in uids:
-        evict(lab, pod)
+        with unless_gone():
+            evict(lab, pod)
     wait_until(lambda: all(read_uid(lab, pod) != uid for pod, uid in uids.items()), f"the drain of {context}")
 
 
@@ -118,8 +130,7 @@ def cordoned(lab: Lab, context: str) -> Iterator[None]:
 
 def end_pod(lab: Lab, pod: PodName) -> None:
     """Let a Pod fail, as when its node is shut down."""
-    patch = json.dumps({"spec": {"activeDeadlineSeconds": 1}})
-    kubectl(lab, pod.context, "patch", "pod", "-n", pod.namespace, pod.name, "-p", patch)
+    make_client(lab, pod.context).patch(pod.path, {"spec": {"activeDeadlineSeconds": 1}})
 
 
 @contextmanager

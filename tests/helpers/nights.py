@@ -21,8 +21,8 @@ from helpers.drains import (
     end_pod,
     evict,
     list_members,
-    read_pod,
     read_uid,
+    unless_gone,
 )
 from helpers.etcd_repairs import run, succeed
 from helpers.failover import delete_operator_pods
@@ -158,7 +158,7 @@ class Night:
     def end_a_pod(self) -> None:
         """Let the Pod of a random member of etcd or PostgreSQL fail, in a data plane that is not lost."""
         pod = self._random.choice(list_members(self._random.choice(self._alive)))
-        if read_pod(self._lab, pod):
+        with unless_gone():
             end_pod(self._lab, pod)
             time.sleep(5)  # the kubelet notices the Pod's deadline in this time
 
