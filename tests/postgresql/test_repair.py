@@ -8,7 +8,9 @@ from __future__ import annotations
 
 import re
 import time
+from collections.abc import Collection, Iterator
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import contextmanager
 
 import pytest
 
@@ -18,6 +20,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module im
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql import volumes
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.patroni import change_volume
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.roll import MemberRoll
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.settings import POSTGRESQL
 from helpers.last_member import go_on_alone, leave_one_that_starts, read_offer
 from helpers.local_faults import BROKEN_CONTROL, break_data, cut_off, cut_off_primary, frozen, frozen_child, lagging
 from helpers.local_postgresql import LocalCluster, LocalPostgreSQL
@@ -78,6 +81,34 @@ def test_data_is_kept_while_the_member_has_not_stopped(
     assert f"{hung.member.name} has not stopped. No data was deleted." in str(refusal.value)
     database.check_rows()
     assert count_copies() == 0
+
+
+def test_wal_is_checked_whenever_the_container_restarts(
+    database: LocalPostgreSQL, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """Check that the pause between two starts of a container does not spare a member the check of its WAL.
+
+    If the container starts during the checks, the member is stopped again, and its WAL is read.
+    """
+    replica = database.await_healthy()[1]
+    count_copies = replica.watch_log("replica has been created")
+    container = replica.member.containers[POSTGRESQL]
+    container.stop()
+    with pytest.raises(ModuleError, match=rf"accept \[postgresql.own_wal={replica.member.name}.unknown\]"):
+        delete_data(database, replica)
+    stopped = volumes.stopped
+
+    @contextmanager
+    def start_when_stopped(roll: MemberRoll, pods: Collection[str]) -> Iterator[None]:
+        with stopped(roll, pods):
+            container.start()
+            database.await_healthy()
+            yield
+
+    monkeypatch.setattr(volumes, "stopped", start_when_stopped)
+    delete_data(database, replica)
+    database.check_rows()
+    assert count_copies() == 1
 
 
 def test_members_that_do_not_hear_the_last_one_are_not_given_up(database: LocalPostgreSQL) -> None:

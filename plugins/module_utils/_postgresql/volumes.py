@@ -36,6 +36,7 @@ from .rules.changes import (
     is_stopped,
     offer_one_copy,
 )
+from .rules.members import Report
 from .rules.objects import make_temporary_volume
 from .rules.setup import ANNOTATION, Setup
 from .trial import make_probe_settings
@@ -46,6 +47,16 @@ _LIMITS = "Check the ResourceQuota and the LimitRange there, or lower postgresql
 _TRIED_CLAIM = re.compile(f"{PROBE_PREFIX}.*-tmp")  # not the claim of a restore test, whose volume has had data
 _STOP_SECONDS = 120.0
 _CATCH_UP_SECONDS = 30.0
+
+
+def _stop_running(roll: MemberRoll, members: Members, pods: Collection[str]) -> list[str]:
+    """Tell those of ``pods`` to stop that are not stopped in the reading ``members``, and return their names."""
+    running = [pod for pod in pods if not is_stopped(members, pod)]
+    for pod in running:
+        if members.by_pod[pod].has_container:
+            with suppress(ApiError):  # its container may just be restarting
+                hold(roll.get_client(pod), roll.database.namespace, pod)
+    return running
 
 
 @contextmanager
@@ -60,11 +71,7 @@ def stopped(roll: MemberRoll, pods: Collection[str]) -> Iterator[None]:
     def find_running() -> list[str]:
         """Tell the members that still run to stop, and return a line for each, and for each unreachable cluster."""
         members = roll.read()
-        running = [pod for pod in pods if not is_stopped(members, pod)]
-        for pod in running:
-            if members.by_pod[pod].has_container:
-                with suppress(ApiError):  # its container may just be restarting
-                    hold(roll.get_client(pod), namespace, pod)
+        running = _stop_running(roll, members, pods)
         return [*members.unreachable, *(f"{pod} has not stopped" for pod in running)]
 
     try:
@@ -88,7 +95,7 @@ def without_own_commits(roll: MemberRoll, pod: str) -> Iterator[None]:
     """
     _await_others(roll, pod, lambda _members: "")  # before anything stops
     with stopped(roll, [pod]):
-        _await_others(roll, pod, lambda members: "" if is_stopped(members, pod) else "it runs again")
+        _await_others(roll, pod, lambda members: "it runs again" if _stop_running(roll, members, [pod]) else "")
         _require_shared_history(roll, pod)
         yield
 
@@ -97,14 +104,17 @@ def _require_shared_history(roll: MemberRoll, pod: str) -> None:
     """Raise ModuleError if this member has transactions that the primary lacks, unless a person has given them up.
 
     By the rules of the election, none of them was acknowledged. This does not rely on that. A WAL that cannot be read
-    counts as having such transactions. Nothing is checked if there is no primary, or if the member has no running
-    container in which its server is kept stopped.
+    counts as having such transactions, also if the member's container has only exited for a moment. Nothing is checked
+    if there is no primary, or if the member has no Pod that has started, as when its node or its volume is lost.
     """
     member = roll.members.by_pod[pod]
     primary = roll.members.primary
-    if not (member.is_kept_stopped and primary and primary.report):
-        return  # without a container, its volume cannot be read
-    position = find_own_transactions(roll.get_client(pod), roll.database.namespace, pod, primary.report)
+    if not (primary and primary.report):
+        return
+    if member.is_kept_stopped:
+        position = find_own_transactions(roll.get_client(pod), roll.database.namespace, pod, primary.report)
+    else:
+        position = "unknown" if member.has_exited else ""
     risk = f"postgresql.own_wal={pod}.{position}"
     if position and risk not in roll.module.spec.accept:
         evidence = "its WAL cannot be read, so it may have" if position == "unknown" else "it has"
@@ -121,13 +131,19 @@ def _await_others(roll: MemberRoll, pod: str, find_other: Callable[[Members], st
     The members are read again and again for up to 30 seconds. ``find_other`` gets each reading, and returns a further
     reason to wait, or an empty string.
     """
-    earlier = roll.read().reports
+    earlier: dict[str, Report] | None = roll.read().reports
     accepted = roll.module.spec.accept
 
     def find_missing() -> list[str]:
         nonlocal earlier
         members = roll.read()
-        obstacle = find_other(members) or find_data_obstacle(pod, earlier, members.reports, accepted)
+        if reason := find_other(members):
+            earlier = None  # a member that runs can confirm commits, which the earlier positions would not cover
+            return [reason]
+        if earlier is None:
+            earlier = roll.read().reports
+            return ["it has only just stopped"]
+        obstacle = find_data_obstacle(pod, earlier, members.reports, accepted)
         earlier = choose_earlier_reports(earlier, members.reports)
         return [obstacle] if obstacle else list(members.unreachable)
 

@@ -78,6 +78,16 @@ class ObservedMember:
         return self.is_evicted or (self.body is not None and get_pod_phase(self.body, POSTGRESQL) == "Running")
 
     @property
+    def has_exited(self) -> bool:
+        """Return whether the container of PostgreSQL has run in the present Pod, and has not started again yet.
+
+        Such a member still has its node and its volume. The result is False for a Pod that is being deleted.
+        """
+        states = self.body["status"].get("containerStatuses", []) if self.body and self.uid else []
+        state = next((each.get("state", {}) for each in states if each["name"] == POSTGRESQL), dict[str, Any]())
+        return "terminated" in state or state.get("waiting", {}).get("reason") == "CrashLoopBackOff"
+
+    @property
     def is_evicted(self) -> bool:
         """Return whether the member's Pod is being deleted while the member still answers."""
         return self.sample is not None and self.sample.get("is_evicted", False)

@@ -363,3 +363,20 @@ def test_obstacles_on_the_way_home() -> None:
     assert "caught up" in find("s", *SAFE.values())
     assert "no primary" in find("r", REPLICA, STOPPED)
     assert "paused" in find("r", PRIMARY, replace(REPLICA, settings={"pause": True}))
+
+
+@pytest.mark.parametrize(
+    ("state", "has_exited"),
+    [
+        ({"running": {}}, False),
+        ({"terminated": {"reason": "Error"}}, True),
+        ({"waiting": {"reason": "CrashLoopBackOff"}}, True),
+        ({"waiting": {"reason": "ContainerCreating"}}, False),
+        ({}, False),
+    ],
+)
+def test_container_that_has_exited(state: dict[str, Any], has_exited: bool) -> None:
+    status = {"containerStatuses": [{"name": "postgresql", "state": state}]}
+    assert ObservedMember("s", {"metadata": {"uid": "1"}, "status": status}).has_exited == has_exited
+    assert not ObservedMember("s", {"metadata": {"uid": "1", "deletionTimestamp": "now"}, "status": status}).has_exited
+    assert not ObservedMember("s").has_exited
