@@ -14,6 +14,7 @@ from .._contexts import Contexts
 from .._engines import get_engine
 from .._kube.errors import ModuleError
 from .._kubeblocks.clusters import Databases
+from .._kubeblocks.rules.members import MemberView
 from .._kubeblocks.rules.quorum import QuorumMember, QuorumState, add_coordinator, assume_lost, calculate_quorum
 from .._module import Module
 from .._report import format_table
@@ -23,6 +24,7 @@ from .rules import verdict as rules
 from .rules.member_probe import merge_member_views
 from .sample import HealthSample, HealthSampler, get_sample_timeout
 
+_MAX_REPEATS = 3  # further samples if a member has only just stopped working
 _HEADER = ("CONTEXT", "VERDICT", "FOR", "REASON")
 
 
@@ -140,7 +142,7 @@ def _take_samples(
     """Take samples at regular intervals until there are enough, and return them with the last verdicts.
 
     The verdicts are keyed by data plane. This takes one or two times ``window`` seconds, as ``is_complete`` decides.
-    Each change of a verdict is displayed.
+    Up to three samples follow if ``has_new_absence`` doubts the last one. Each change of a verdict is displayed.
     """
     spec = module.spec
     samples = list[HealthSample]()
@@ -149,6 +151,7 @@ def _take_samples(
     began = time.monotonic()
     pause = _get_pause(spec)
     seconds = 0.0
+    repeats = 0
     while True:
         samples.append(sampler.sample(seconds, samples[-1]["databases"] if samples else databases, probe))
         verdicts = _get_verdicts(sampler.contexts, spec, samples)
@@ -158,7 +161,9 @@ def _take_samples(
             module.display(f"health: {text}, {seconds:.0f} s")
             shown = current
         if is_complete(verdicts.values(), len(samples), seconds, spec.window, spec.samples):
-            return samples, verdicts
+            if repeats == _MAX_REPEATS or not has_new_absence([each["members"] for each in samples]):
+                return samples, verdicts
+            repeats += 1
         time.sleep(max(0.0, began + pause * len(samples) - time.monotonic()))
         seconds = round(time.monotonic() - began, 1)
 
@@ -188,6 +193,19 @@ def is_complete(
     """
     windows = 1 if all(is_stable(verdict, window, min_samples) for verdict in verdicts) else 2
     return seconds >= windows * window and samples >= windows * min_samples
+
+
+def has_new_absence(history: Sequence[Mapping[str, Mapping[str, MemberView]]]) -> bool:
+    """Return whether a member does not work in the last sample, although it did in one of the three before.
+
+    The quorums are calculated from the last sample alone, so one late answer would otherwise count as a broken member.
+    ``history`` has the ``members`` of each sample, with the latest last.
+    """
+    working = [
+        {(key, pod) for key, views in members.items() for pod, view in views.items() if view["reads"]}
+        for members in history[-1 - _MAX_REPEATS :]
+    ]
+    return any(earlier - working[-1] for earlier in working)
 
 
 def _get_verdicts(contexts: Contexts, spec: HealthSpec, samples: list[HealthSample]) -> dict[str, rules.Verdict]:

@@ -5,15 +5,21 @@ Sampling ends after a window in which all verdicts were stable, and after two wi
 
 from __future__ import annotations
 
+from types import SimpleNamespace
 from typing import Any
 
 import pytest
 
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._health import observe
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._health.control_plane_probe import (
+    ControlPlaneProbe,
+)
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._health.observe import is_complete
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._health.rules.verdict import Health, Verdict
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ModuleError
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.clusters import Databases
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.failover import FailoverSpec
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.failover import FailoverSpec, HealthSpec
 from ansible_collections.kubeblocks.multicluster.plugins.modules import context_health_info, context_mark
 from helpers.specs import to_spec
 
@@ -74,3 +80,24 @@ def test_too_short_window_is_refused(name: str) -> None:
         "disturbance of the network would look like a dead cluster. Increase window (failover_window) and samples "
         "(failover_samples)."
     )
+
+
+@pytest.mark.parametrize(
+    ("answers", "taken"),
+    [
+        ("+++++", 5),
+        ("?????", 5),
+        ("+????", 5),
+        ("++++?+", 6),
+        ("++++-?+", 7),
+        ("++++????", 8),
+    ],
+)
+def test_one_late_answer_is_not_the_last_word(answers: str, taken: int, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Check how many samples are taken of a member that works (+), has no quorum (-) or does not answer (?)."""
+    views = {"+": {"one-0": {"reads": True}}, "-": {"one-0": {"reads": False}}, "?": {}}
+    samples = ({"members": {"db/one": views[each]}, "databases": None} for each in answers)
+    sampler: Any = SimpleNamespace(contexts=None, sample=lambda *_arguments: next(samples))
+    monkeypatch.setattr(observe, "_get_verdicts", lambda *_arguments: {})
+    module = Module(to_spec(HealthSpec, {"window": 0, "samples": 5}))
+    assert len(observe._take_samples(module, sampler, Databases([]), ControlPlaneProbe("none"))[0]) == taken
