@@ -20,6 +20,7 @@ _IN_RANDOM_ORDER = ("api", *STORIES_OF_PROCESSES)
 SOLITARY_STORIES = (
     "lab",  # It checks that a lab leaves nothing on the whole machine.
     "many_databases",  # Its sixty Pods take both processors.
+    "night",  # Its playbooks keep their default timeouts, which a second PostgreSQL on two processors can exceed.
     "postgresql_versions",  # Two PostgreSQL databases with their proxies and two etcd clusters take both processors.
 )
 
