@@ -105,7 +105,8 @@ def _require_shared_history(roll: MemberRoll, pod: str) -> None:
 
     By the rules of the election, none of them was acknowledged. This does not rely on that. A WAL that cannot be read
     counts as having such transactions, also if the member's container has only exited for a moment. Nothing is checked
-    if there is no primary, or if the member has no Pod that has started, as when its node or its volume is lost.
+    if there is no primary, or if the member has no Pod that has started, as when its node or its volume is lost. Nor is
+    an exited member checked whose claim is already deleted, as by a run that was killed after this check.
     """
     member = roll.members.by_pod[pod]
     primary = roll.members.primary
@@ -114,7 +115,7 @@ def _require_shared_history(roll: MemberRoll, pod: str) -> None:
     if member.is_kept_stopped:
         position = find_own_transactions(roll.get_client(pod), roll.database.namespace, pod, primary.report)
     else:
-        position = "unknown" if member.has_exited else ""
+        position = "unknown" if member.has_exited and not is_doomed(member) else ""
     risk = f"postgresql.own_wal={pod}.{position}"
     if position and risk not in roll.module.spec.accept:
         evidence = "its WAL cannot be read, so it may have" if position == "unknown" else "it has"
@@ -125,11 +126,11 @@ def _require_shared_history(roll: MemberRoll, pod: str) -> None:
         )
 
 
-def _await_others(roll: MemberRoll, pod: str, find_other: Callable[[Members], str]) -> None:
+def _await_others(roll: MemberRoll, pod: str, keep_stopped: Callable[[Members], str]) -> None:
     """Wait until the other members have all commits of the member ``pod``, or raise ModuleError.
 
-    The members are read again and again for up to 30 seconds. ``find_other`` gets each reading, and returns a further
-    reason to wait, or an empty string.
+    The members are read again and again for up to 30 seconds. ``keep_stopped`` gets each reading. It may stop the
+    member again if that has started, and returns a reason to wait in that case, or else an empty string.
     """
     earlier: dict[str, Report] | None = roll.read().reports
     accepted = roll.module.spec.accept
@@ -137,7 +138,7 @@ def _await_others(roll: MemberRoll, pod: str, find_other: Callable[[Members], st
     def find_missing() -> list[str]:
         nonlocal earlier
         members = roll.read()
-        if reason := find_other(members):
+        if reason := keep_stopped(members):
             earlier = None  # a member that runs can confirm commits, which the earlier positions would not cover
             return [reason]
         if earlier is None:

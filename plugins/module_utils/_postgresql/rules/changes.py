@@ -78,14 +78,20 @@ class ObservedMember:
         return self.is_evicted or (self.body is not None and get_pod_phase(self.body, POSTGRESQL) == "Running")
 
     @property
-    def has_exited(self) -> bool:
-        """Return whether the container of PostgreSQL has run in the present Pod, and has not started again yet.
+    def container_status(self) -> Mapping[str, Any]:
+        """Return the Pod's ContainerStatus for the container of PostgreSQL, which is empty if there is none."""
+        statuses = self.body["status"].get("containerStatuses", []) if self.body else []
+        return next((each for each in statuses if each["name"] == POSTGRESQL), {})
 
-        Such a member still has its node and its volume. The result is False for a Pod that is being deleted.
+    @property
+    def has_exited(self) -> bool:
+        """Return whether the container of PostgreSQL has run in the present Pod, and does not run now.
+
+        It does not matter why the container has not started again, or whether the Pod is being deleted.
         """
-        states = self.body["status"].get("containerStatuses", []) if self.body and self.uid else []
-        state = next((each.get("state", {}) for each in states if each["name"] == POSTGRESQL), dict[str, Any]())
-        return "terminated" in state or state.get("waiting", {}).get("reason") == "CrashLoopBackOff"
+        state = self.container_status.get("state", {})
+        has_run = "terminated" in state or "terminated" in self.container_status.get("lastState", {})
+        return has_run and "running" not in state
 
     @property
     def is_evicted(self) -> bool:
@@ -335,9 +341,7 @@ def is_stopped(members: Members, pod: str) -> bool:
     member = members.by_pod[pod]
     if any(pod in each.confirming for each in members.reports.values()):
         return False
-    states = member.body["status"].get("containerStatuses", []) if member.body else []
-    is_running = any(each["name"] == POSTGRESQL and "running" in each.get("state", {}) for each in states)
-    return member.is_kept_stopped or not is_running
+    return member.is_kept_stopped or "running" not in member.container_status.get("state", {})
 
 
 def find_data_obstacle(

@@ -365,18 +365,22 @@ def test_obstacles_on_the_way_home() -> None:
     assert "paused" in find("r", PRIMARY, replace(REPLICA, settings={"pause": True}))
 
 
+@pytest.mark.parametrize("deletion", [{}, {"deletionTimestamp": "now"}])
 @pytest.mark.parametrize(
-    ("state", "has_exited"),
+    ("state", "last_state", "has_exited"),
     [
-        ({"running": {}}, False),
-        ({"terminated": {"reason": "Error"}}, True),
-        ({"waiting": {"reason": "CrashLoopBackOff"}}, True),
-        ({"waiting": {"reason": "ContainerCreating"}}, False),
-        ({}, False),
+        ({"running": {}}, {}, False),
+        ({"running": {}}, {"terminated": {}}, False),
+        ({"terminated": {"reason": "Error"}}, {}, True),
+        ({"waiting": {"reason": "CrashLoopBackOff"}}, {"terminated": {}}, True),
+        ({"waiting": {"reason": "RunContainerError"}}, {"terminated": {}}, True),
+        ({"waiting": {"reason": "ContainerCreating"}}, {}, False),
+        ({}, {}, False),
     ],
 )
-def test_container_that_has_exited(state: dict[str, Any], has_exited: bool) -> None:
-    status = {"containerStatuses": [{"name": "postgresql", "state": state}]}
-    assert ObservedMember("s", {"metadata": {"uid": "1"}, "status": status}).has_exited == has_exited
-    assert not ObservedMember("s", {"metadata": {"uid": "1", "deletionTimestamp": "now"}, "status": status}).has_exited
+def test_container_that_has_exited(
+    state: dict[str, Any], last_state: dict[str, Any], has_exited: bool, deletion: dict[str, str]
+) -> None:
+    status = {"containerStatuses": [{"name": "postgresql", "state": state, "lastState": last_state}]}
+    assert ObservedMember("s", {"metadata": {"uid": "1", **deletion}, "status": status}).has_exited == has_exited
     assert not ObservedMember("s").has_exited
