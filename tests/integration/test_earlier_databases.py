@@ -224,7 +224,8 @@ def test_status_misses_the_copies_of_databases_in_the_inventory(lab: Lab) -> Non
     components = [{"name": "etcd", "componentDef": "etcd-3", "replicas": 3}]
     with create_objects(lab, "control", make_cluster(NAMESPACE, "uncopied", "k8s-1,k8s-2", componentSpecs=components)):
         missing = f"(k8s-.): ConfigMap {NAMESPACE}/uncopied-cluster-copy is missing"
-        assert re.findall(missing, read_problems(lab, "uncopied")) == ["k8s-2"]
+        assert re.findall(missing, read_problems(lab, "uncopied", everything=True)) == ["k8s-2"]
+        assert not re.search(missing, read_problems(lab, "uncopied"))  # it may not be in the inventory
         undeclared = read_problems(lab, "other", everything=True)
         assert "uncopied" in undeclared and not re.search(missing, undeclared)
 

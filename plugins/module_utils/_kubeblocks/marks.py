@@ -35,6 +35,14 @@ _MAX_TEXT_BYTES = 1_000_000
 Marks = dict[str, dict[str, Any]]  # context → its entry
 
 
+class InvalidMarksError(ModuleError):
+    """Report that the record of marks in a control plane is invalid. ``reason`` is the message without the context."""
+
+    def __init__(self, context: str, reason: str) -> None:
+        super().__init__(f"{context}: {reason}.")
+        self.reason = reason
+
+
 def read_marks(client: Client, namespace: str) -> Marks:
     """Return the record of marks, which maps each context to its entry and is empty if nothing is recorded.
 
@@ -186,13 +194,13 @@ def decode_marks(config_map: Mapping[str, Any]) -> tuple[Marks, list[Any]]:
 
 
 def _read_marks_and_history(client: Client, namespace: str) -> tuple[Marks, list[Any]]:
-    """Read the marks and their history from the control plane, or raise ModuleError if they are invalid."""
+    """Read the marks and their history from the control plane, or raise InvalidMarksError."""
     config_map = client.get(f"/api/v1/namespaces/{namespace}/configmaps/{MARKS_CONFIG_MAP}")
     try:
         return decode_marks(config_map or {})
     except (ValueError, KeyError, TypeError, AttributeError, OSError, EOFError) as problem:
-        raise ModuleError(
-            f"{client.context}: cannot read ConfigMap {namespace}/{MARKS_CONFIG_MAP}: its content is invalid "
-            f"({problem!r}). Restore it from a backup. If you delete it, the information which contexts are marked "
-            "is lost."
+        raise InvalidMarksError(
+            client.context,
+            f"cannot read ConfigMap {namespace}/{MARKS_CONFIG_MAP}: its content is invalid ({problem!r}). Restore it "
+            "from a backup. If you delete it, the information which contexts are marked is lost",
         ) from problem

@@ -17,7 +17,7 @@ from .._etcd.members import read_space
 from .._findings.finding import Finding
 from .._kube.client import Client
 from .._kube.cluster_info import read_version
-from .._kube.errors import ApiError, ModuleError, get_reason, is_access_problem
+from .._kube.errors import ApiError, get_reason, is_access_problem
 from .._kube.networks import is_host
 from .._kube.objects import collection_path, decode_secret
 from .._kube.ownership import make_selector
@@ -27,7 +27,7 @@ from .._kubeblocks.clusters import cluster_path, get_cluster_phase
 from .._kubeblocks.engine import Engine
 from .._kubeblocks.keepers import check_keeper
 from .._kubeblocks.links import check_links
-from .._kubeblocks.marks import get_mark_state, read_marks
+from .._kubeblocks.marks import InvalidMarksError, get_mark_state, read_marks
 from .._kubeblocks.members import query_member
 from .._kubeblocks.missing_objects import read_owners
 from .._kubeblocks.operator import list_operator_deployments
@@ -57,6 +57,7 @@ class StatusObservation:
     states: States
     statuses: Sequence[DatabaseStatus]
     clusters: Mapping[str, Mapping[str, Any]]  # the Clusters of these databases that exist, by namespace/name
+    declared: Sequence[str] = ()  # the databases that are known to be in the inventory
     undeclared: Sequence[str] = ()  # the databases of the control plane that are not in the inventory
 
 
@@ -95,7 +96,8 @@ def observe(contexts: Connections, spec: StatusSpec) -> StatusObservation:
     if any(each.coordinator for each in found.statuses):
         with suppress(ApiError):  # the credential may not read them
             links = read_links(contexts.client(contexts.control), spec.operator_namespace)
-    found = replace(found, undeclared=undeclared)
+    # Without ``everything``, a person may have named a database that is not in the inventory.
+    found = replace(found, declared=keys if spec.everything else (), undeclared=undeclared)
     return replace(found, statuses=map_parallel(partial(_inspect, contexts, found, links), found.statuses))
 
 
@@ -211,7 +213,7 @@ def _inspect(
                 findings += check_keeper(client, status.database, is_marked=name in status.marked)
         with suppress(ApiError):
             control = contexts.client(contexts.control)
-            is_declared = status.name not in found.undeclared
+            is_declared = status.name in found.declared
             findings += list_refused(control, available, cluster, status.database, is_declared=is_declared)
     if status.can_write:
         findings += engine.inspect(available, status.database, status.counted)
@@ -235,9 +237,9 @@ def _read_operator(client: Client, spec: StatusSpec) -> ContextState:
     try:
         recorded = read_marks(client, namespace)
         marks_error = ""
-    except ModuleError as problem:  # the control plane works, and must not look dead
+    except InvalidMarksError as problem:  # the control plane works, and must not look dead
         recorded = {}
-        marks_error = str(problem).removeprefix(f"{client.context}: ").rstrip(".")
+        marks_error = problem.reason
     marks = get_mark_state(recorded, deployments)
     return {
         "marks_error": marks_error,

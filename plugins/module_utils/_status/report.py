@@ -28,7 +28,7 @@ from .rules.findings import (
     ContextState,
     DatabaseStatus,
     States,
-    check_record_of_marks,
+    check_control_plane,
     choose_verdict,
     find_expiring,
     find_failures,
@@ -117,10 +117,7 @@ def _list_problems(observation: StatusObservation, replicas: int, others: Sequen
     ``others`` that only inform are left out.
     """
     problems = [each for each in others if each.severity != Severity.INFO]
-    for name, state in observation.states.items():
-        problems += check_record_of_marks(name, state)
-        if state.get("operator_ready") is False:
-            problems.append(Finding("status.operator", name, "the operator is not ready"))
+    problems += check_control_plane(observation.states)
     for status in observation.statuses:
         problems += status.alarms + status.find_problems(replicas)
     return list(dict.fromkeys(problems))

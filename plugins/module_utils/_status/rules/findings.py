@@ -225,19 +225,21 @@ def list_actions(statuses: Sequence[DatabaseStatus], states: States, late: Seque
         actions += _diagnose(status, unreachable)
     for status in stopped + writable:
         actions += status.select_findings(Severity.ACT)
-    for name, state in states.items():
-        actions += check_record_of_marks(name, state)
-        if state.get("operator_ready") is False:
-            cure = "Run failover if a cluster is dead, or else site"
-            message = "the operator is not ready"
-            actions.append(Finding("status.operator", name, message, "", cure, Severity.ACT, commands.FAILOVER))
+    actions += check_control_plane(states)
     return [*actions, *late] if unreachable else [*late, *actions]
 
 
-def check_record_of_marks(context: str, state: ContextState) -> list[Finding]:
-    """Return a list with one finding if this context is a control plane whose record of marks cannot be read."""
-    reason = state.get("marks_error")
-    return [Finding("status.invalid_marks", context, reason, severity=Severity.ACT)] if reason else []
+def check_control_plane(states: States) -> list[Finding]:
+    """Return a finding if the control plane's record of marks cannot be read, and one if its operator is not ready."""
+    findings = []
+    for name, state in states.items():
+        if reason := state.get("marks_error"):
+            findings.append(Finding("status.invalid_marks", name, reason, severity=Severity.ACT))
+        if state.get("operator_ready") is False:
+            cure = "Run failover if a cluster is dead, or else site"
+            message = "the operator is not ready"
+            findings.append(Finding("status.operator", name, message, "", cure, Severity.ACT, commands.FAILOVER))
+    return findings
 
 
 def _report_no_access(context: str) -> Finding:
