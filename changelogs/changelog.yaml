@@ -15,6 +15,8 @@ releases:
           ``repair`` cures broken members, changed passwords and full volumes. ``site`` first tries parameters on an
           empty PostgreSQL. ``restore`` goes on with the last member if the others are lost, or cannot start
           (``restore_give_up``).
+        - "``repair`` keeps a member whose WAL has transactions that the primary lacks, or cannot be read, until you accept
+          their loss (``postgresql.own_wal``)."
         - With ``backup_s3`` and ``postgresql_backup_key_file``, PostgreSQL archives its WAL and takes daily backups by
           itself, all encrypted. ``restore`` makes a new database up to any second, also in new clusters, and ``backup``
           takes and proves one.
@@ -60,6 +62,9 @@ releases:
           ``restore_give_up`` are refused in an inventory too. Lists on the command line can be written with commas."
         - Each line of ``status`` has an id and a subject in its JSON, and the command that cures it, with the name of
           its database.
+        - "``status`` reports an invalid record of marks, and a data plane that lacks its copy of a Cluster."
+        - "``site`` refuses a new quota for etcd while a volume cannot be measured, and a ``kubeblocks_server`` without
+          ``https://``."
         - What is stored in clusters has a format number. A version reads what a later one has stored, and refuses to
           change it.
         - "``uninstall`` also protects databases that only the data planes know. A new control plane only believes
