@@ -21,7 +21,7 @@ import shutil
 import subprocess
 import sys
 import tempfile
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from fnmatch import fnmatchcase
 from itertools import pairwise
 from pathlib import Path
@@ -222,24 +222,66 @@ def find_own_transactions(timeline: int, forks: Sequence[Position]) -> Position 
     """Return a position after which this member has transactions that a primary lacks, or None if it has none.
 
     ``timeline`` and ``forks`` are the history of that primary. Only the highest timeline of which this member has a WAL
-    record is examined, and the result is None if that is the timeline of the primary.
+    record is examined, and the result is None if that is the timeline of the primary. Raises WalError if such
+    transactions could be in a part of the WAL that is damaged or missing.
     """
-    segments = [name for name in list_segments() if _is_written(_WAL / name)]
+    segments = list_segments()
     for own in sorted({int(name[:8], 16) for name in segments}, reverse=True):
-        first = SEGMENT_BYTES * min(get_number(name) for name in segments if int(name[:8], 16) == own)
+        written = [get_number(name) for name in segments if int(name[:8], 16) == own and _is_written(_WAL / name)]
         earlier = read_forks(own) if _get_history(own).exists() else ()
-        beginning = max(first, earlier[-1].lsn if earlier else 0)
-        if not has_record_after(Position(own, beginning)):
-            continue  # it has only begun to fetch this timeline
+        beginning = earlier[-1].lsn if earlier else 0
+        oldest = max(beginning, SEGMENT_BYTES * min(written, default=0))
+        if own != timeline:
+            shared = beginning
+            if any(fork.timeline == own for fork in forks):
+                shared = max(beginning, min(fork.lsn for fork in forks if fork.timeline >= own))
+            position = Position(own, max(oldest, shared))
+            if has_record_after(position, "--rmgr=Transaction"):
+                return position
+            _require_no_gap(Position(own, shared))
         # Only the timeline that it is on counts. What a rewind has left of older ones was given up then.
-        if own == timeline:
+        if has_record_after(Position(own, oldest)):  # otherwise it has only begun to fetch this timeline
             return None
-        shared = 0
-        if any(fork.timeline == own for fork in forks):
-            shared = min(fork.lsn for fork in forks if fork.timeline >= own)
-        position = Position(own, max(beginning, shared))
-        return position if has_record_after(position, "--rmgr=Transaction") else None
     return None
+
+
+def _require_no_gap(start: Position) -> None:
+    """Raise WalError if the WAL from this position on has records beyond the first one that cannot be read.
+
+    pg_waldump takes a damaged record for the end of the WAL. But each record has the LSN of the one before it, so later
+    pages give a gap away. Damage that reaches up to the last record cannot be told from a write that a crash has torn.
+    """
+    scan = _dump(start, "--quiet")
+    last = scan and _LAST_RECORD.search(scan.stderr)
+    unread = max(start.lsn, parse_lsn(last[1]) + _ALIGNMENT) if last else start.lsn
+    for address, page in _read_pages(Position(start.timeline, unread)):
+        for offset in range(_PAGE_HEADER_BYTES, _PAGE_BYTES, _ALIGNMENT):
+            earlier = int.from_bytes(page[offset : offset + _ALIGNMENT], sys.byteorder)
+            if unread <= earlier < address + offset and earlier % _ALIGNMENT == 0:
+                raise WalError(f"the WAL cannot be read after {format_lsn(unread)}")
+
+
+def _read_pages(start: Position) -> Iterator[tuple[int, bytes]]:
+    """Yield the LSN and the content of each page that was written on this timeline, from the page of ``start`` on.
+
+    A page was written if its header has its own LSN. The first page of a file may be damaged too, so the two files in
+    which reading can have stopped are searched whatever their first pages are.
+    """
+    first = start.lsn // SEGMENT_BYTES
+    for number in sorted(get_number(name) for name in list_segments() if int(name[:8], 16) == start.timeline):
+        segment = get_segment(start.timeline, number)
+        if number < first or (number > first + 1 and not _is_written(segment)):
+            continue
+        with segment.open("rb") as file:
+            for address in range(number * SEGMENT_BYTES, (number + 1) * SEGMENT_BYTES, _PAGE_BYTES):
+                page = file.read(_PAGE_BYTES).ljust(_PAGE_BYTES, b"\0")
+                if address + _PAGE_BYTES > start.lsn and _parse_address(page) == address:
+                    yield address, page
+
+
+def _parse_address(page: bytes) -> int:
+    """Return the LSN that the header of a WAL page gives as the page's own."""
+    return int.from_bytes(page[8:16], sys.byteorder)
 
 
 def prepare_start() -> None:
@@ -362,10 +404,10 @@ def _is_written(segment: Path) -> bool:
     """
     try:
         with segment.open("rb") as file:
-            address = file.read(_SEGMENT_HEADER_BYTES)[8:16]
+            header = file.read(_SEGMENT_HEADER_BYTES)
     except FileNotFoundError:
         return False
-    return int.from_bytes(address, sys.byteorder) == get_number(segment.name) * SEGMENT_BYTES
+    return _parse_address(header) == get_number(segment.name) * SEGMENT_BYTES
 
 
 def _list_histories() -> list[int]:
