@@ -10,15 +10,23 @@ import re
 import time
 from collections.abc import Collection, Iterator
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import contextmanager
+from contextlib import ExitStack, contextmanager
+from functools import partial
+from threading import Timer
 
 import pytest
 
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._guard.backup.archive import SEGMENT_BYTES
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._guard.places import FILES, VOLUME
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._guard.wal_files import get_segment
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ApiError, ModuleError
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks import volumes as kubeblocks_volumes
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql import volumes
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.patroni import change_volume
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.patroni import (
+    change_volume,
+    find_own_transactions,
+)
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.roll import MemberRoll
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.settings import POSTGRESQL
 from helpers.last_member import go_on_alone, leave_one_that_starts, read_offer
@@ -27,6 +35,7 @@ from helpers.local_postgresql import LocalCluster, LocalPostgreSQL
 from helpers.waiting import wait_until
 from helpers.written_rows import NAMESPACE
 
+PAGE_BYTES = 8192
 LATE_SECONDS = 7.0  # longer than a playbook waits for Patroni
 
 
@@ -111,6 +120,59 @@ def test_wal_is_checked_whenever_the_container_restarts(
     assert count_copies() == 1
 
 
+def test_volume_is_kept_if_its_member_starts_after_the_checks(
+    database: LocalPostgreSQL, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """Check a member whose container starts while repair waits for the operator, and while the third is cut off.
+
+    That member and the primary then have the only copies of new commits.
+    """
+    primary, replica, third = database.await_healthy()
+    container = replica.member.containers[POSTGRESQL]
+    container.stop()
+    monkeypatch.setattr(volumes, "_CATCH_UP_SECONDS", 10.0)
+
+    def replace(module: Module) -> None:
+        roll = MemberRoll(module, database.clients, database.cluster, bool)
+        volumes.give_new_volume(roll, next(each for each in roll.observe().members if each.pod == replica.member.name))
+
+    with ExitStack() as faults:
+
+        def start_meanwhile(*_arguments: object) -> bool:
+            faults.enter_context(cut_off(database, third))
+            container.start()
+            database.await_writes(primary)
+            return False
+
+        monkeypatch.setattr(kubeblocks_volumes, "is_size_new", start_meanwhile)
+        with pytest.raises(ModuleError, match="It may have the only copy of a commit"):
+            database.call(replace, accept=[f"postgresql.own_wal={replica.member.name}.unknown"])
+    database.check_rows()
+
+
+def test_member_starts_again_if_its_container_was_down_at_the_end(
+    database: LocalPostgreSQL, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """Check that a run waits for a container to release its member, and warns if the container stays down."""
+    replica = database.await_healthy()[1]
+    container = replica.member.containers[POSTGRESQL]
+
+    def stop(module: Module, restart: Timer) -> list[str]:
+        with volumes.stopped(MemberRoll(module, database.clients, database.cluster, bool), [replica.member.name]):
+            container.stop()
+            restart.start()
+        restart.join()
+        return module.warnings
+
+    with monkeypatch.context() as patch:
+        patch.setattr(volumes, "_RELEASE_SECONDS", 0.0)
+        (warning,) = database.call(partial(stop, restart=Timer(3, container.start)))
+    assert "It stays stopped" in warning and "Run repair" in warning
+    replica.await_role("stopped")
+    assert database.call(partial(stop, restart=Timer(3, container.start))) == []
+    database.check_rows()
+
+
 def test_members_that_do_not_hear_the_last_one_are_not_given_up(database: LocalPostgreSQL) -> None:
     """Check that restore does not give up members that have their data and do not hear the last member.
 
@@ -137,6 +199,7 @@ def test_wal_that_the_primary_lacks_is_kept(database: LocalPostgreSQL) -> None:
     """
     old, *others = database.await_healthy()
     with cut_off_primary(database, old) as allow_demotion:
+        old.query("SELECT pg_logical_emit_message(false, '', repeat('x', 40000))")  # the commit is in a later page
         old.query("SET synchronous_commit = local; CREATE TABLE only_here ()")
         allow_demotion()
         break_data(database, old, BROKEN_CONTROL)
@@ -146,5 +209,34 @@ def test_wal_that_the_primary_lacks_is_kept(database: LocalPostgreSQL) -> None:
     with pytest.raises(ModuleError, match="will not delete its data, because it has transactions that") as refusal:
         delete_data(database, old)
     assert segments and old.list_wal("0*") == segments
-    delete_data(database, old, *re.findall(r"\[(postgresql.own_wal=.*)\]", str(refusal.value)))
+    (risk,) = re.findall(r"\[(postgresql.own_wal=.*)\]", str(refusal.value))
+    check_damaged_wal(database, old, risk.removeprefix(f"postgresql.own_wal={old.member.name}."))
+    delete_data(database, old, risk)
     database.check_rows()
+
+
+def check_damaged_wal(database: LocalPostgreSQL, old: LocalCluster, position: str) -> None:
+    """Check that no kind of damage hides the transactions that a stopped member has after ``TIMELINE.LSN``."""
+    timeline, lsn = position.split(".")
+    number, fork = divmod(int(lsn, 16), SEGMENT_BYTES)
+    (segment,) = old.list_wal(get_segment(int(timeline), number).name)
+    whole = segment.read_bytes()
+    checksum = fork + 20
+    damages = {
+        "a byte of the first record": (checksum, bytes([whole[checksum] ^ 255])),
+        "the page of the fork": (fork - fork % PAGE_BYTES, bytes(PAGE_BYTES)),
+        "the first page of the file": (0, b"\xff" * PAGE_BYTES),
+    }
+
+    def read_damaged(module: Module) -> None:
+        roll = MemberRoll(module, database.clients, database.cluster, bool)
+        client = roll.get_client(old.member.name)
+        primary = roll.read().primary
+        assert primary and primary.report
+        with volumes.stopped(roll, [old.member.name]):
+            for name, (offset, data) in damages.items():
+                segment.write_bytes(whole[:offset] + data + whole[offset + len(data) :])
+                assert find_own_transactions(client, NAMESPACE, old.member.name, primary.report), name
+            segment.write_bytes(whole)
+
+    database.call(read_damaged)

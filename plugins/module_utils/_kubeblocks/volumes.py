@@ -119,14 +119,18 @@ class Volumes:
             if context in self.clients
         }
 
-    def replace(self, pod: str, *, force: bool) -> None:
+    def replace(self, pod: str, *, force: bool, confirm: Callable[[], None] | None = None) -> None:
         """Delete the Pod and the PersistentVolumeClaim of a member, with its data, and request new ones.
 
         If the operator would still create smaller volumes, this first makes it request ``size``. This waits until the
         old objects are gone, but not for the new ones. With ``force``, the deletion of the Pod is forced if its node
-        has not ended it after 45 seconds. This deletes in check mode too. Raises ApiError, and ModuleError after the
-        option ``wait_timeout``.
+        has not ended it after 45 seconds. ``confirm`` is called just before the deletion, and may raise an error to
+        prevent it. This deletes in check mode too. Raises ApiError, and ModuleError after the option ``wait_timeout``.
         """
+        if is_size_new(self.control, self.database, self.size):
+            self.request(self.size)
+        if confirm:
+            confirm()
         client = self.clients[self.database.get_context(pod)]
         pod_path = get_pod_path(self.database, pod)
         claim_path = get_claim_path(self.database, pod)
@@ -137,8 +141,6 @@ class Volumes:
             is_old = old[path] and _read_uid(client, path) == old[path]
             return [f"{describe_path(path)} still exists"] if is_old else []
 
-        if is_size_new(self.control, self.database, self.size):
-            self.request(self.size)
         for path in filter(old.get, old):
             client.delete(path, uid=old[path])
         if force and wait_until(lambda: list_old(pod_path), _NODE_SECONDS):

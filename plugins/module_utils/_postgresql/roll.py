@@ -58,6 +58,7 @@ class MemberRoll(Roll):
         self.members = Members({})
         self.cluster = cluster
         self.steps: list[str] = []
+        self.held: dict[str, str] = {}  # member → UID of the Pod in which this run keeps it stopped
 
     @property
     def volumes(self) -> Volumes:

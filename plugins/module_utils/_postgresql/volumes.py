@@ -7,6 +7,7 @@ import re
 from collections.abc import Callable, Collection, Iterator, Mapping
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass, replace
+from functools import partial
 from http import HTTPStatus
 from typing import Any
 
@@ -34,6 +35,7 @@ from .rules.changes import (
     choose_earlier_reports,
     find_data_obstacle,
     is_stopped,
+    may_have_run,
     offer_one_copy,
 )
 from .rules.members import Report
@@ -47,26 +49,49 @@ _LIMITS = "Check the ResourceQuota and the LimitRange there, or lower postgresql
 _TRIED_CLAIM = re.compile(f"{PROBE_PREFIX}.*-tmp")  # not the claim of a restore test, whose volume has had data
 _STOP_SECONDS = 120.0
 _CATCH_UP_SECONDS = 30.0
+_RELEASE_SECONDS = 60.0
+_CONFIRMATIONS = 5
 
 
 def _stop_running(roll: MemberRoll, members: Members, pods: Collection[str]) -> list[str]:
-    """Tell those of ``pods`` to stop that are not stopped in the reading ``members``, and return their names."""
+    """Tell those of ``pods`` to stop that are not stopped in the reading ``members``, and return their names.
+
+    Each member whose container runs is noted in ``roll.held``.
+    """
     running = [pod for pod in pods if not is_stopped(members, pod)]
-    for pod in running:
-        if members.by_pod[pod].has_container:
+    for pod in pods:
+        member = members.by_pod[pod]
+        if not member.has_container:
+            continue
+        roll.held[pod] = member.uid
+        if pod in running:
             with suppress(ApiError):  # its container may just be restarting
                 hold(roll.get_client(pod), roll.database.namespace, pod)
     return running
+
+
+def _release_held(roll: MemberRoll) -> list[str]:
+    """Try once to let the members in ``roll.held`` start again, and return the names of those that are still held."""
+    for pod, held_uid in list(roll.held.items()):
+        client = roll.get_client(pod)
+        with suppress(ApiError):
+            uid = ObservedMember(pod, client.get(get_pod_path(roll.database, pod))).uid
+            if uid != held_uid or not uid:
+                del roll.held[pod]  # the hold ends with its Pod
+            if uid:
+                release(client, roll.database.namespace, pod)
+                roll.held.pop(pod, None)
+    return list(roll.held)
 
 
 @contextmanager
 def stopped(roll: MemberRoll, pods: Collection[str]) -> Iterator[None]:
     """Stop the servers of these members, and keep them stopped until the block ends.
 
-    A member whose Pod is being deleted stays stopped afterwards. Raises ApiError, and ModuleError if a member does not
-    stop in time.
+    A member whose Pod is being deleted stays stopped afterwards. If a member cannot be told to start again, as while
+    its container restarts, that is tried for a minute and then causes a warning. Raises ApiError, and ModuleError if a
+    member does not stop in time.
     """
-    namespace = roll.database.namespace
 
     def find_running() -> list[str]:
         """Tell the members that still run to stop, and return a line for each, and for each unreachable cluster."""
@@ -79,11 +104,12 @@ def stopped(roll: MemberRoll, pods: Collection[str]) -> Iterator[None]:
             raise ModuleError(f"{roll.database.key}: {'; '.join(running)}. No data was deleted. Run again later.")
         yield
     finally:
-        for pod in pods:
-            with suppress(ApiError):  # the member has no Pod any more, or the next run releases it
-                client = roll.get_client(pod)
-                if ObservedMember(pod, client.get(get_pod_path(roll.database, pod))).uid:
-                    release(client, namespace, pod)
+        for pod in wait_until(partial(_release_held, roll), _RELEASE_SECONDS):
+            roll.module.warn(
+                f"{pod}: cannot start its server again, because its container does not answer. It stays stopped even "
+                f"if that restarts, so {roll.database.key} may not survive another failure. Run repair."
+            )
+        roll.held.clear()
 
 
 @contextmanager
@@ -95,9 +121,36 @@ def without_own_commits(roll: MemberRoll, pod: str) -> Iterator[None]:
     """
     _await_others(roll, pod, lambda _members: "")  # before anything stops
     with stopped(roll, [pod]):
-        _await_others(roll, pod, lambda members: "it runs again" if _stop_running(roll, members, [pod]) else "")
-        _require_shared_history(roll, pod)
+        _require_copies(roll, pod)
         yield
+
+
+def _require_copies(roll: MemberRoll, pod: str) -> None:
+    """Raise ModuleError unless the other members have all that this stopped member has. If it starts, stop it again."""
+    seen = roll.members.by_pod[pod]
+
+    def keep_stopped(members: Members) -> str:
+        nonlocal seen
+        has_run = may_have_run(seen, members.by_pod[pod])
+        seen = members.by_pod[pod]
+        return "it runs again" if _stop_running(roll, members, [pod]) or has_run else ""
+
+    _await_others(roll, pod, keep_stopped)
+    _require_shared_history(roll, pod)
+
+
+def _confirm_copies(roll: MemberRoll, pod: str) -> None:
+    """Repeat the checks of ``_require_copies`` if the member may have run since, or raise ModuleError.
+
+    A member whose container did not run could not be told to stay stopped. And unlike the command that deletes the data
+    in a Pod, an API server deletes a claim whether or not its member runs.
+    """
+    for _attempt in range(_CONFIRMATIONS):
+        now = ObservedMember(pod, roll.get_client(pod).get(get_pod_path(roll.database, pod)))
+        if not may_have_run(roll.members.by_pod[pod], now):
+            return
+        _require_copies(roll, pod)
+    raise ModuleError(f"{pod}: will not delete its data, because it starts again and again. Run again in some minutes.")
 
 
 def _require_shared_history(roll: MemberRoll, pod: str) -> None:
@@ -165,7 +218,7 @@ def give_new_volume(roll: MemberRoll, member: RollMember) -> None:
     roll.module.display(f"{roll.database.key}: give a new volume to {roll.describe(member)}")
     with without_own_commits(roll, member.pod):
         # A Pod that is given up could still run, and vote a second time.
-        roll.volumes.replace(member.pod, force=False)
+        roll.volumes.replace(member.pod, force=False, confirm=partial(_confirm_copies, roll, member.pod))
     roll.replaced.append(member.pod)
 
 

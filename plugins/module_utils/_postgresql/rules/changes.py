@@ -84,14 +84,18 @@ class ObservedMember:
         return next((each for each in statuses if each["name"] == POSTGRESQL), {})
 
     @property
+    def is_started(self) -> bool:
+        """Return whether the status of the Pod says that the container of PostgreSQL runs, also during a deletion."""
+        return "running" in self.container_status.get("state", {})
+
+    @property
     def has_exited(self) -> bool:
         """Return whether the container of PostgreSQL has run in the present Pod, and does not run now.
 
         It does not matter why the container has not started again, or whether the Pod is being deleted.
         """
-        state = self.container_status.get("state", {})
-        has_run = "terminated" in state or "terminated" in self.container_status.get("lastState", {})
-        return has_run and "running" not in state
+        has_run = any("terminated" in self.container_status.get(key, {}) for key in ("state", "lastState"))
+        return has_run and not self.is_started
 
     @property
     def is_evicted(self) -> bool:
@@ -341,7 +345,23 @@ def is_stopped(members: Members, pod: str) -> bool:
     member = members.by_pod[pod]
     if any(pod in each.confirming for each in members.reports.values()):
         return False
-    return member.is_kept_stopped or "running" not in member.container_status.get("state", {})
+    return member.is_kept_stopped or not member.is_started
+
+
+def may_have_run(before: ObservedMember, now: ObservedMember) -> bool:
+    """Return whether the server of a member may have run between two readings, in the first of which it was stopped.
+
+    Only the Pod of ``now`` is used. A member that is kept stopped stays so for as long as it has the same Pod. Any
+    other member may have run if its container has started since.
+    """
+    if now.body is None or not (now.is_started or now.has_exited):
+        return False
+    if before.body is None or before.body["metadata"]["uid"] != now.body["metadata"]["uid"]:
+        return True
+    if before.is_kept_stopped:
+        return False
+    has_restarted = before.container_status.get("restartCount") != now.container_status.get("restartCount")
+    return now.is_started or has_restarted or not before.has_exited
 
 
 def find_data_obstacle(

@@ -22,6 +22,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresq
     find_home_obstacle,
     find_reason,
     is_stopped,
+    may_have_run,
     must_delay_parameters,
     offer_one_copy,
     parse_settings,
@@ -384,3 +385,35 @@ def test_container_that_has_exited(
     status = {"containerStatuses": [{"name": "postgresql", "state": state, "lastState": last_state}]}
     assert ObservedMember("s", {"metadata": {"uid": "1", **deletion}, "status": status}).has_exited == has_exited
     assert not ObservedMember("s").has_exited
+
+
+def make_restarting(state: str, restarts: int = 0, uid: str = "1") -> ObservedMember:
+    """Return a member whose container is in this state of Kubernetes, and has restarted so many times."""
+    last_state: dict[str, Any] = {"terminated": {}} if restarts else {}
+    status = {"name": "postgresql", "state": {state: {}}, "lastState": last_state, "restartCount": restarts}
+    return ObservedMember("s", {"metadata": {"uid": uid}, "status": {"containerStatuses": [status]}})
+
+
+KEPT_STOPPED = replace(make_restarting("running"), is_kept_stopped=True)
+
+
+@pytest.mark.parametrize(
+    ("before", "now", "has_run"),
+    [
+        (KEPT_STOPPED, make_restarting("running", 1), False),
+        (KEPT_STOPPED, make_restarting("running", uid="2"), True),
+        (KEPT_STOPPED, make_restarting("waiting", uid="2"), False),
+        (KEPT_STOPPED, ObservedMember("s"), False),
+        (ObservedMember("s"), make_restarting("terminated"), True),
+        (make_restarting("waiting"), make_restarting("waiting"), False),
+        (make_restarting("waiting"), make_restarting("running"), True),
+        (make_restarting("waiting"), make_restarting("terminated"), True),
+        (make_restarting("terminated", 1), make_restarting("waiting", 1), False),
+        (make_restarting("waiting", 1), make_restarting("waiting", 2), True),
+        (make_restarting("waiting", 1), make_restarting("running", 2), True),
+    ],
+)
+def test_member_that_may_have_run_between_two_readings(
+    before: ObservedMember, now: ObservedMember, has_run: bool
+) -> None:
+    assert may_have_run(before, now) == has_run
