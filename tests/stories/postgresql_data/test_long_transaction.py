@@ -26,7 +26,7 @@ def check_site_creates_a_database(teams: Teams, monkeypatch: pytest.MonkeyPatch,
     """Check that site creates the SQL database bank, and then fails with an error that matches ``reason``."""
     database = teams.database
     # These members have no API servers.
-    monkeypatch.setattr(change, "save_copies", lambda _module: {"changed": False})
+    monkeypatch.setattr(change, "save_copies", lambda _module, _name: {"changed": False})
     monkeypatch.setattr(change, "create_missing_objects", lambda *_arguments: [])
 
     def run(module: Module[PostgresqlSpec]) -> None:
