@@ -8,8 +8,8 @@ from __future__ import annotations
 import hashlib
 import sys
 
-from pod.archive import make_copy_path  # type: ignore[import-not-found]
-from pod.store import Store, compress, decompress  # type: ignore[import-not-found]
+from guard.backup.archive import make_copy_path  # type: ignore[import-not-found]
+from guard.backup.store import Store, compress, decompress  # type: ignore[import-not-found]
 
 store, name = Store(), sys.argv[1]
 copies = store.read_archive().copies[name]
