@@ -249,7 +249,7 @@ def _require_no_gap(start: Position) -> None:
     """Raise WalError if the WAL from this position on has records beyond the first one that cannot be read.
 
     pg_waldump takes a damaged record for the end of the WAL. But each record has the LSN of the one before it, so later
-    pages give a gap away. Damage that reaches up to the last record cannot be told from a write that a crash has torn.
+    pages give a gap away. Damage that reaches up to the last record looks like a write that a crash has torn.
     """
     scan = _dump(start, "--quiet")
     last = scan and _LAST_RECORD.search(scan.stderr)

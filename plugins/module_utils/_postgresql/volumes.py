@@ -88,7 +88,7 @@ def _release_held(roll: MemberRoll) -> list[str]:
 def stopped(roll: MemberRoll, pods: Collection[str]) -> Iterator[None]:
     """Stop the servers of these members, and keep them stopped until the block ends.
 
-    A member whose Pod is being deleted stays stopped afterwards. If a member cannot be told to start again, as while
+    A member whose Pod is being deleted stays stopped afterwards. If a member cannot be released again, as while
     its container restarts, that is tried for a minute and then causes a warning. Raises ApiError, and ModuleError if a
     member does not stop in time.
     """
@@ -142,7 +142,7 @@ def _require_copies(roll: MemberRoll, pod: str) -> None:
 def _confirm_copies(roll: MemberRoll, pod: str) -> None:
     """Repeat the checks of ``_require_copies`` if the member may have run since, or raise ModuleError.
 
-    A member whose container did not run could not be told to stay stopped. And unlike the command that deletes the data
+    A member whose container did not run could not be kept stopped. And unlike the command that deletes the data
     in a Pod, an API server deletes a claim whether or not its member runs.
     """
     for _attempt in range(_CONFIRMATIONS):
