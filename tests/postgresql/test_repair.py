@@ -216,7 +216,7 @@ def test_wal_that_the_primary_lacks_is_kept(database: LocalPostgreSQL) -> None:
 
 
 def check_damaged_wal(database: LocalPostgreSQL, old: LocalCluster, position: str) -> None:
-    """Check that no kind of damage hides the transactions that a stopped member has after ``TIMELINE.LSN``."""
+    """Check that three kinds of damage do not hide the transactions of a stopped member after ``TIMELINE.LSN``."""
     timeline, lsn = position.split(".")
     number, fork = divmod(int(lsn, 16), SEGMENT_BYTES)
     (segment,) = old.list_wal(get_segment(int(timeline), number).name)

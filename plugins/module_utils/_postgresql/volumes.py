@@ -70,16 +70,20 @@ def _stop_running(roll: MemberRoll, members: Members, pods: Collection[str]) -> 
     return running
 
 
+def _read_pod(roll: MemberRoll, pod: str) -> ObservedMember:
+    """Read only the Pod of a member, and return the member without its claim and its report. Raises ApiError."""
+    return ObservedMember(pod, roll.get_client(pod).get(get_pod_path(roll.database, pod)))
+
+
 def _release_held(roll: MemberRoll) -> list[str]:
     """Try once to let the members in ``roll.held`` start again, and return the names of those that are still held."""
     for pod, held_uid in list(roll.held.items()):
-        client = roll.get_client(pod)
         with suppress(ApiError):
-            uid = ObservedMember(pod, client.get(get_pod_path(roll.database, pod))).uid
+            uid = _read_pod(roll, pod).uid
             if uid != held_uid or not uid:
                 del roll.held[pod]  # the hold ends with its Pod
             if uid:
-                release(client, roll.database.namespace, pod)
+                release(roll.get_client(pod), roll.database.namespace, pod)
                 roll.held.pop(pod, None)
     return list(roll.held)
 
@@ -126,7 +130,10 @@ def without_own_commits(roll: MemberRoll, pod: str) -> Iterator[None]:
 
 
 def _require_copies(roll: MemberRoll, pod: str) -> None:
-    """Raise ModuleError unless the other members have all that this stopped member has. If it starts, stop it again."""
+    """Raise ModuleError unless the other members have all commits of the stopped member ``pod``.
+
+    If that member starts during the checks, it is stopped again.
+    """
     seen = roll.members.by_pod[pod]
 
     def keep_stopped(members: Members) -> str:
@@ -146,8 +153,7 @@ def _confirm_copies(roll: MemberRoll, pod: str) -> None:
     in a Pod, an API server deletes a claim whether or not its member runs.
     """
     for _attempt in range(_CONFIRMATIONS):
-        now = ObservedMember(pod, roll.get_client(pod).get(get_pod_path(roll.database, pod)))
-        if not may_have_run(roll.members.by_pod[pod], now):
+        if not may_have_run(roll.members.by_pod[pod], _read_pod(roll, pod)):
             return
         _require_copies(roll, pod)
     raise ModuleError(f"{pod}: will not delete its data, because it starts again and again. Run again in some minutes.")
