@@ -15,8 +15,8 @@ releases:
           ``repair`` cures broken members, changed passwords and full volumes. ``site`` first tries parameters on an
           empty PostgreSQL. ``restore`` goes on with the last member if the others are lost, or cannot start
           (``restore_give_up``).
-        - "``repair`` keeps a member whose WAL has transactions that the primary lacks, or cannot be read, until you accept
-          their loss (``postgresql.own_wal``)."
+        - "``repair`` keeps a member whose WAL has transactions that the primary lacks, or cannot be read, until you
+          accept their loss (``postgresql.own_wal``)."
         - With ``backup_s3`` and ``postgresql_backup_key_file``, PostgreSQL archives its WAL and takes daily backups by
           itself, all encrypted. ``restore`` makes a new database up to any second, also in new clusters, and ``backup``
           takes and proves one.
