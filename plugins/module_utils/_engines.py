@@ -18,6 +18,7 @@ from ._kubeblocks.rules.cluster_object import parse_database
 from ._kubeblocks.rules.database import COMPONENT_LABEL, Database
 from ._kubeblocks.rules.formats import check_format
 from ._kubeblocks.rules.tls import Copy
+from ._kubeblocks.volumes import remove_finalizer
 from ._postgresql.engine import PostgreSQL
 from ._postgresql.patroni import dismiss
 from ._postgresql.remains import list_etcds
@@ -146,7 +147,7 @@ def dismiss_members(client: Client, key: str) -> None:
 
     ``key`` is the ``namespace/name`` of the Cluster. This creates a file in each member of a PostgreSQL, so that the
     member does not wait for its turn. It deletes no Pod, and does nothing for an etcd. A member that cannot be reached
-    is skipped. Raises ApiError if the Pods cannot be listed.
+    is skipped. Raises ApiError if the Pods cannot be listed or changed.
     """
     namespace, _slash, name = key.partition("/")
     for pod in list_member_pods(client, namespace, name, POSTGRESQL.name):
@@ -157,7 +158,9 @@ def dismiss_member(client: Client, metadata: Mapping[str, Any]) -> None:
     """Let the Pod with this metadata stop without waiting for its turn, once it is deleted.
 
     Any Pod may be given. Nothing happens unless it is a member of a PostgreSQL, which takes turns. A file is then
-    created in the member, and an error of that request is ignored. The Pod is not deleted.
+    created in the member, and an error of that request is ignored. The finalizer of a killed run that was replacing the
+    member's volume is removed, which can raise ApiError. The Pod is not deleted.
     """
     if (metadata.get("labels") or {}).get(COMPONENT_LABEL) == POSTGRESQL.name:
         dismiss(client, metadata["namespace"], metadata["name"])
+        remove_finalizer(client, metadata)

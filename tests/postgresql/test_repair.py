@@ -20,7 +20,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._guard.bac
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._guard.places import FILES, VOLUME
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._guard.wal_files import get_segment
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ApiError, ModuleError
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks import volumes as kubeblocks_volumes
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.volumes import Volumes
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql import volumes
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.patroni import (
@@ -108,11 +108,11 @@ def test_wal_is_checked_whenever_the_container_restarts(
     stopped = volumes.stopped
 
     @contextmanager
-    def start_when_stopped(roll: MemberRoll, pods: Collection[str]) -> Iterator[None]:
-        with stopped(roll, pods):
+    def start_when_stopped(roll: MemberRoll, pods: Collection[str]) -> Iterator[volumes.Holds]:
+        with stopped(roll, pods) as holds:
             container.start()
             database.await_healthy()
-            yield
+            yield holds
 
     monkeypatch.setattr(volumes, "stopped", start_when_stopped)
     delete_data(database, replica)
@@ -123,9 +123,10 @@ def test_wal_is_checked_whenever_the_container_restarts(
 def test_volume_is_kept_if_its_member_starts_after_the_checks(
     database: LocalPostgreSQL, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """Check a member whose container starts while repair waits for the operator, and while the third is cut off.
+    """Check a member whose container starts just before repair ends its Pod, and while the third is cut off.
 
-    That member and the primary then have the only copies of new commits.
+    That member and the primary then have the only copies of new commits. There is no API server here, so stopping the
+    container stands in for the end of the Pod.
     """
     primary, replica, third = database.await_healthy()
     container = replica.member.containers[POSTGRESQL]
@@ -138,13 +139,16 @@ def test_volume_is_kept_if_its_member_starts_after_the_checks(
 
     with ExitStack() as faults:
 
-        def start_meanwhile(*_arguments: object) -> bool:
+        @contextmanager
+        def start_before_the_end(*_arguments: object) -> Iterator[None]:
             faults.enter_context(cut_off(database, third))
             container.start()
             database.await_writes(primary)
-            return False
+            container.stop()
+            faults.callback(container.start)
+            yield
 
-        monkeypatch.setattr(kubeblocks_volumes, "is_size_new", start_meanwhile)
+        monkeypatch.setattr(Volumes, "ended", start_before_the_end)
         with pytest.raises(ModuleError, match="It may have the only copy of a commit"):
             database.call(replace, accept=[f"postgresql.own_wal={replica.member.name}.unknown"])
     database.check_rows()
@@ -236,7 +240,7 @@ def check_damaged_wal(database: LocalPostgreSQL, old: LocalCluster, position: st
         with volumes.stopped(roll, [old.member.name]):
             for name, (offset, data) in damages.items():
                 segment.write_bytes(whole[:offset] + data + whole[offset + len(data) :])
-                assert find_own_transactions(client, NAMESPACE, old.member.name, primary.report), name
+                assert find_own_transactions(client, NAMESPACE, old.member.name, primary.report) == "unknown", name
             segment.write_bytes(whole)
 
     database.call(read_damaged)

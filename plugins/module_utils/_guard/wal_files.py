@@ -225,9 +225,8 @@ def find_own_transactions(timeline: int, forks: Sequence[Position]) -> Position 
     record is examined, and the result is None if that is the timeline of the primary. Raises WalError if such
     transactions could be in a part of the WAL that is damaged or missing.
     """
-    segments = list_segments()
-    for own in sorted({int(name[:8], 16) for name in segments}, reverse=True):
-        written = [get_number(name) for name in segments if int(name[:8], 16) == own and _is_written(_WAL / name)]
+    for own in sorted({int(name[:8], 16) for name in list_segments()}, reverse=True):
+        written = [number for number in _list_numbers(own) if _is_written(get_segment(own, number))]
         earlier = read_forks(own) if _get_history(own).exists() else ()
         beginning = earlier[-1].lsn if earlier else 0
         oldest = max(beginning, SEGMENT_BYTES * min(written, default=0))
@@ -268,7 +267,7 @@ def _read_pages(start: Position) -> Iterator[tuple[int, bytes]]:
     which reading can have stopped are searched whatever their first pages are.
     """
     first = start.lsn // SEGMENT_BYTES
-    for number in sorted(get_number(name) for name in list_segments() if int(name[:8], 16) == start.timeline):
+    for number in _list_numbers(start.timeline):
         segment = get_segment(start.timeline, number)
         if number < first or (number > first + 1 and not _is_written(segment)):
             continue
@@ -408,6 +407,11 @@ def _is_written(segment: Path) -> bool:
     except FileNotFoundError:
         return False
     return _parse_address(header) == get_number(segment.name) * SEGMENT_BYTES
+
+
+def _list_numbers(timeline: int) -> list[int]:
+    """Return the numbers of this timeline's segment files in ``pg_wal``, in ascending order."""
+    return sorted(get_number(name) for name in list_segments() if int(name[:8], 16) == timeline)
 
 
 def _list_histories() -> list[int]:

@@ -6,13 +6,14 @@ The caller must decide whether a member may lose its old volume.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import contextmanager
 from dataclasses import dataclass
 from datetime import UTC, datetime
 from http import HTTPStatus
 from typing import Any
 
-from .._kube.client import JSON_PATCH, Client
+from .._kube.client import JSON_PATCH, STRATEGIC_MERGE_PATCH, Client
 from .._kube.errors import ApiError, ModuleError, describe_path
 from .._kube.objects import collection_path
 from .._kube.quantities import parse_size
@@ -27,7 +28,10 @@ from .rules.database import OWNER_KINDS, PLACEMENT_ANNOTATION, Database
 _WORKLOAD_LABEL = "workloads.kubeblocks.io/instance"
 _KIND_LABEL = "workloads.kubeblocks.io/managed-by"
 _REPLACED = "kubeblocks.multicluster/volume-replaced"  # a change of this annotation makes the operator act at once
+_FINALIZER = "kubeblocks.multicluster/volume-replacement"  # keeps a Pod that has ended from getting a successor
 _NODE_SECONDS = 45.0  # longer than a Pod of etcd may take to end
+_RETRY_SECONDS = 60.0
+LOST_NODE_CURE = "If its node is gone for good, delete that Node. Otherwise check its events"
 
 
 def get_claim_path(database: Database, pod: str) -> str:
@@ -65,6 +69,26 @@ def is_size_new(control: Client, database: Database, size: str) -> bool:
 def get_capacity(claim: Mapping[str, Any]) -> int:
     """Return the bytes that the volume of a PersistentVolumeClaim really has, or 0 if the claim is not bound."""
     return parse_size(((claim.get("status") or {}).get("capacity") or {}).get("storage", ""))
+
+
+def has_finalizer(metadata: Mapping[str, Any]) -> bool:
+    """Return whether the Pod with this metadata has the finalizer of ``Volumes.ended``."""
+    return _FINALIZER in (metadata.get("finalizers") or [])
+
+
+def remove_finalizer(client: Client, metadata: Mapping[str, Any]) -> None:
+    """Remove the finalizer of ``Volumes.ended`` from the Pod with this metadata, if the metadata has it.
+
+    This deletes no data. Nothing happens if the Pod is gone. Raises ApiError.
+    """
+    if not has_finalizer(metadata):
+        return
+    path = f"{collection_path('v1', 'Pod', metadata['namespace'])}/{metadata['name']}"
+    try:
+        client.patch(path, {"metadata": {"$deleteFromPrimitiveList/finalizers": [_FINALIZER]}}, STRATEGIC_MERGE_PATCH)
+    except ApiError as problem:
+        if problem.status != HTTPStatus.NOT_FOUND:
+            raise
 
 
 @dataclass(frozen=True)
@@ -119,18 +143,55 @@ class Volumes:
             if context in self.clients
         }
 
-    def replace(self, pod: str, *, force: bool, confirm: Callable[[], None] | None = None) -> None:
+    @contextmanager
+    def ended(self, pod: str, uid: str) -> Iterator[None]:
+        """End the member's Pod with this UID, and allow no successor until the block ends or calls ``replace``.
+
+        The Pod is deleted, and a finalizer keeps its name in use. The block begins when its containers have ended for
+        good, so nothing uses the member's volume during the block. Raises ApiError, and ModuleError if the Pod has been
+        deleted by somebody else, or has not ended after the option ``wait_timeout``.
+        """
+        client = self.clients[self.database.get_context(pod)]
+        path = get_pod_path(self.database, pod)
+        deleted = ModuleError(f"{pod}: will not delete its data, because its Pod was deleted meanwhile. Run again.")
+        if not uid:
+            raise deleted
+
+        def find_running() -> list[str]:
+            metadata = _read_metadata(client, path)
+            if metadata.get("uid") != uid or not has_finalizer(metadata):
+                raise deleted
+            # The node sets this to 0 when it has ended all containers. Without a finalizer, the Pod would then be gone.
+            return [] if metadata.get("deletionGracePeriodSeconds") == 0 else ["its Pod has not ended"]
+
+        def try_removal() -> list[str]:
+            try:
+                remove_finalizer(client, _read_metadata(client, path))
+            except ApiError as problem:
+                return [str(problem)]
+            return []
+
+        try:
+            client.patch(path, {"metadata": {"uid": uid, "finalizers": [_FINALIZER]}}, STRATEGIC_MERGE_PATCH)
+            client.delete(path, uid=uid)
+            await_volume(self.module, pod, find_running, LOST_NODE_CURE)
+            yield
+        finally:
+            for error in wait_until(try_removal, _RETRY_SECONDS):
+                self.module.warn(
+                    f"{pod}: the finalizer {_FINALIZER} may keep it from getting a Pod. Run repair. {error}"
+                )
+
+    def replace(self, pod: str, *, force: bool) -> None:
         """Delete the Pod and the PersistentVolumeClaim of a member, with its data, and request new ones.
 
         If the operator would still create smaller volumes, this first makes it request ``size``. This waits until the
         old objects are gone, but not for the new ones. With ``force``, the deletion of the Pod is forced if its node
-        has not ended it after 45 seconds. ``confirm`` is called just before the deletion, and may raise an error to
-        prevent it. This deletes in check mode too. Raises ApiError, and ModuleError after the option ``wait_timeout``.
+        has not ended it after 45 seconds. This deletes in check mode too. Raises ApiError, and ModuleError after the
+        option ``wait_timeout``.
         """
         if is_size_new(self.control, self.database, self.size):
             self.request(self.size)
-        if confirm:
-            confirm()
         client = self.clients[self.database.get_context(pod)]
         pod_path = get_pod_path(self.database, pod)
         claim_path = get_claim_path(self.database, pod)
@@ -143,10 +204,10 @@ class Volumes:
 
         for path in filter(old.get, old):
             client.delete(path, uid=old[path])
+        remove_finalizer(client, _read_metadata(client, pod_path))
         if force and wait_until(lambda: list_old(pod_path), _NODE_SECONDS):
             client.delete(pod_path, uid=old[pod_path], is_forced=True)
-        cure = "If its node is gone for good, delete that Node. Otherwise check its events"
-        await_volume(self.module, pod, lambda: list_old(pod_path) or list_old(claim_path), cure)
+        await_volume(self.module, pod, lambda: list_old(pod_path) or list_old(claim_path), LOST_NODE_CURE)
         self.request_pods()
 
     def request_pods(self) -> None:
@@ -203,6 +264,11 @@ def await_volume(
         raise ModuleError(f"{subject}: cannot change a volume: {missing[0]}. {cure}, then run again.")
 
 
+def _read_metadata(client: Client, path: str) -> Mapping[str, Any]:
+    """Return the metadata of the object at an API path, which is empty if the object does not exist."""
+    return dict((client.get(path) or {}).get("metadata", {}))
+
+
 def _read_uid(client: Client, path: str) -> str:
     """Return the UID of the object at an API path, or "" if the object does not exist."""
-    return str((client.get(path) or {}).get("metadata", {}).get("uid", ""))
+    return str(_read_metadata(client, path).get("uid", ""))

@@ -18,7 +18,7 @@ from .._kube.wait import wait_until
 from .._kubeblocks.roll import Roll, get_pod_path
 from .._kubeblocks.rules.cluster_object import parse_database
 from .._kubeblocks.rules.roll import RollMember, RollView
-from .._kubeblocks.volumes import Volumes, get_owner_path, is_smaller
+from .._kubeblocks.volumes import Volumes, get_owner_path, has_finalizer, is_smaller, remove_finalizer
 from .._module import Module
 from .._spec.postgresql import PostgresqlSpec
 from .leader import Switchover
@@ -58,7 +58,6 @@ class MemberRoll(Roll):
         self.members = Members({})
         self.cluster = cluster
         self.steps: list[str] = []
-        self.held: dict[str, str] = {}  # member → UID of the Pod in which this run keeps it stopped
 
     @property
     def volumes(self) -> Volumes:
@@ -133,6 +132,10 @@ class MemberRoll(Roll):
                 self.lock()  # without the Lease, the run that has stopped the member could still be at work
                 release(self.get_client(pod), self.database.namespace, pod)
                 self.steps.append(f"start {pod}, which an earlier run has stopped")
+            if member.body and has_finalizer(member.body["metadata"]):
+                self.lock()
+                remove_finalizer(self.get_client(pod), member.body["metadata"])
+                self.steps.append(f"remove the finalizer that an earlier run has left on {pod}")
         members = self.members.by_pod.values()
         has_smaller = any(is_smaller(each.claim, self.setup.storage) for each in members)
         is_missing = any(each.claim is None if each.body else has_smaller for each in members)

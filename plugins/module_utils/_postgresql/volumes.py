@@ -24,7 +24,7 @@ from .._kubeblocks.roll import get_pod_path
 from .._kubeblocks.rules.cluster_object import make_claim
 from .._kubeblocks.rules.database import Database
 from .._kubeblocks.rules.roll import RollMember
-from .._kubeblocks.volumes import await_volume, get_capacity, get_claim_path, is_smaller
+from .._kubeblocks.volumes import LOST_NODE_CURE, await_volume, get_capacity, get_claim_path, is_smaller
 from .._module import Module
 from .._spec.shared import DatabaseName
 from .patroni import find_own_transactions, hold, release
@@ -50,24 +50,43 @@ _TRIED_CLAIM = re.compile(f"{PROBE_PREFIX}.*-tmp")  # not the claim of a restore
 _STOP_SECONDS = 120.0
 _CATCH_UP_SECONDS = 30.0
 _RELEASE_SECONDS = 60.0
-_CONFIRMATIONS = 5
 
 
-def _stop_running(roll: MemberRoll, members: Members, pods: Collection[str]) -> list[str]:
-    """Tell those of ``pods`` to stop that are not stopped in the reading ``members``, and return their names.
+class Holds:
+    """Keep the servers of members stopped, and remember which of them this run must let start again."""
 
-    Each member whose container runs is noted in ``roll.held``.
-    """
-    running = [pod for pod in pods if not is_stopped(members, pod)]
-    for pod in pods:
-        member = members.by_pod[pod]
-        if not member.has_container:
-            continue
-        roll.held[pod] = member.uid
-        if pod in running:
-            with suppress(ApiError):  # its container may just be restarting
-                hold(roll.get_client(pod), roll.database.namespace, pod)
-    return running
+    def __init__(self, roll: MemberRoll) -> None:
+        self._roll = roll
+        self._held: dict[str, str] = {}  # member → UID of the Pod in which it is kept stopped
+
+    def stop(self, members: Members, pods: Collection[str]) -> list[str]:
+        """Tell those of ``pods`` to stop that are not stopped in the reading ``members``, and return their names."""
+        running = [pod for pod in pods if not is_stopped(members, pod)]
+        for pod in pods:
+            member = members.by_pod[pod]
+            if not member.has_container:
+                continue
+            self._held[pod] = member.uid
+            if pod in running:
+                with suppress(ApiError):  # its container may just be restarting
+                    hold(self._roll.get_client(pod), self._roll.database.namespace, pod)
+        return running
+
+    def release(self) -> list[str]:
+        """Try once to let the members start again, and return the names of those that are still kept stopped."""
+        self._held = {pod: uid for pod, uid in self._held.items() if not self._try_release(pod, uid)}
+        return list(self._held)
+
+    def _try_release(self, pod: str, held_uid: str) -> bool:
+        """Try to let a member start again, and return whether its hold has ended, as it also does with its Pod."""
+        uid = held_uid
+        try:
+            uid = _read_pod(self._roll, pod).uid
+            if uid:
+                release(self._roll.get_client(pod), self._roll.database.namespace, pod)
+        except ApiError:
+            return uid != held_uid
+        return True
 
 
 def _read_pod(roll: MemberRoll, pod: str) -> ObservedMember:
@@ -75,45 +94,33 @@ def _read_pod(roll: MemberRoll, pod: str) -> ObservedMember:
     return ObservedMember(pod, roll.get_client(pod).get(get_pod_path(roll.database, pod)))
 
 
-def _release_held(roll: MemberRoll) -> list[str]:
-    """Try once to let the members in ``roll.held`` start again, and return the names of those that are still held."""
-    for pod, held_uid in list(roll.held.items()):
-        with suppress(ApiError):
-            uid = _read_pod(roll, pod).uid
-            if uid != held_uid or not uid:
-                del roll.held[pod]  # the hold ends with its Pod
-            if uid:
-                release(roll.get_client(pod), roll.database.namespace, pod)
-                roll.held.pop(pod, None)
-    return list(roll.held)
-
-
 @contextmanager
-def stopped(roll: MemberRoll, pods: Collection[str]) -> Iterator[None]:
+def stopped(roll: MemberRoll, pods: Collection[str]) -> Iterator[Holds]:
     """Stop the servers of these members, and keep them stopped until the block ends.
 
-    A member whose Pod is being deleted stays stopped afterwards. If a member cannot be released again, as while
+    A member whose container does not run cannot be kept stopped. If it starts, the block can stop it with the yielded
+    object. A member whose Pod is being deleted stays stopped afterwards. If a member cannot be released again, as while
     its container restarts, that is tried for a minute and then causes a warning. Raises ApiError, and ModuleError if a
     member does not stop in time.
     """
+    holds = Holds(roll)
 
     def find_running() -> list[str]:
         """Tell the members that still run to stop, and return a line for each, and for each unreachable cluster."""
         members = roll.read()
-        running = _stop_running(roll, members, pods)
+        running = holds.stop(members, pods)
         return [*members.unreachable, *(f"{pod} has not stopped" for pod in running)]
 
     try:
         if running := wait_until(find_running, _STOP_SECONDS, pause=0.5):
             raise ModuleError(f"{roll.database.key}: {'; '.join(running)}. No data was deleted. Run again later.")
-        yield
+        yield holds
     finally:
-        for pod in wait_until(partial(_release_held, roll), _RELEASE_SECONDS):
+        for pod in wait_until(holds.release, _RELEASE_SECONDS):
             roll.module.warn(
                 f"{pod}: cannot start its server again, because its container does not answer. It stays stopped even "
                 f"if that restarts, so {roll.database.key} may not survive another failure. Run repair."
             )
-        roll.held.clear()
 
 
 @contextmanager
@@ -122,41 +129,23 @@ def without_own_commits(roll: MemberRoll, pod: str) -> Iterator[None]:
 
     The block only begins when both other members have all that this member had. The primary alone is enough if a person
     has accepted that. Raises ApiError, and ModuleError if the member may have the only copy of a commit.
+
+    A member whose container does not run can still start during the block. So the block must delete the data in a way
+    that fails if the member has started.
     """
-    _await_others(roll, pod, lambda _members: "")  # before anything stops
-    with stopped(roll, [pod]):
-        _require_copies(roll, pod)
+    _await_others(roll, pod)  # before anything stops
+    with stopped(roll, [pod]) as holds:
+        seen = roll.members.by_pod[pod]
+
+        def keep_stopped(members: Members) -> str:
+            nonlocal seen
+            has_run = may_have_run(seen, members.by_pod[pod])
+            seen = members.by_pod[pod]
+            return "it runs again" if holds.stop(members, [pod]) or has_run else ""
+
+        _await_others(roll, pod, keep_stopped)
+        _require_shared_history(roll, pod)
         yield
-
-
-def _require_copies(roll: MemberRoll, pod: str) -> None:
-    """Raise ModuleError unless the other members have all commits of the stopped member ``pod``.
-
-    If that member starts during the checks, it is stopped again.
-    """
-    seen = roll.members.by_pod[pod]
-
-    def keep_stopped(members: Members) -> str:
-        nonlocal seen
-        has_run = may_have_run(seen, members.by_pod[pod])
-        seen = members.by_pod[pod]
-        return "it runs again" if _stop_running(roll, members, [pod]) or has_run else ""
-
-    _await_others(roll, pod, keep_stopped)
-    _require_shared_history(roll, pod)
-
-
-def _confirm_copies(roll: MemberRoll, pod: str) -> None:
-    """Repeat the checks of ``_require_copies`` if the member may have run since, or raise ModuleError.
-
-    A member whose container did not run could not be kept stopped. And unlike the command that deletes the data
-    in a Pod, an API server deletes a claim whether or not its member runs.
-    """
-    for _attempt in range(_CONFIRMATIONS):
-        if not may_have_run(roll.members.by_pod[pod], _read_pod(roll, pod)):
-            return
-        _require_copies(roll, pod)
-    raise ModuleError(f"{pod}: will not delete its data, because it starts again and again. Run again in some minutes.")
 
 
 def _require_shared_history(roll: MemberRoll, pod: str) -> None:
@@ -185,7 +174,7 @@ def _require_shared_history(roll: MemberRoll, pod: str) -> None:
         )
 
 
-def _await_others(roll: MemberRoll, pod: str, keep_stopped: Callable[[Members], str]) -> None:
+def _await_others(roll: MemberRoll, pod: str, keep_stopped: Callable[[Members], str] = lambda _members: "") -> None:
     """Wait until the other members have all commits of the member ``pod``, or raise ModuleError.
 
     The members are read again and again for up to 30 seconds. ``keep_stopped`` gets each reading. It may stop the
@@ -219,13 +208,33 @@ def _await_others(roll: MemberRoll, pod: str, keep_stopped: Callable[[Members], 
 def give_new_volume(roll: MemberRoll, member: RollMember) -> None:
     """Replace the volume and the Pod of a member, once the other members have all its commits.
 
+    An API server deletes a claim whether or not its member runs, and a container can start at any time. So the Pod is
+    ended first, and the others are checked once more when the member cannot confirm any further commit. If that check
+    fails, the member gets a new Pod with its old volume.
+
     The member is added to ``roll.replaced``. Raises ApiError, and ModuleError if it may not lose its data.
     """
+    pod = member.pod
     roll.module.display(f"{roll.database.key}: give a new volume to {roll.describe(member)}")
-    with without_own_commits(roll, member.pod):
-        # A Pod that is given up could still run, and vote a second time.
-        roll.volumes.replace(member.pod, force=False, confirm=partial(_confirm_copies, roll, member.pod))
-    roll.replaced.append(member.pod)
+    await_volume(roll.module, pod, partial(_find_missing_pod, roll, pod), LOST_NODE_CURE)
+    with without_own_commits(roll, pod):
+        checked = roll.members.by_pod[pod]
+        # The offer may rest on the vote of this member, which cannot be read once its Pod has ended.
+        one_copy = offer_one_copy(pod, roll.members.reports)
+        is_one_copy_accepted = one_copy != "" and one_copy in roll.module.spec.accept
+        with roll.volumes.ended(pod, checked.uid):
+            if not (is_one_copy_accepted or is_doomed(checked)):
+                _await_others(roll, pod)
+            roll.volumes.replace(pod, force=False)  # a Pod that is given up could still run, and vote a second time
+    roll.replaced.append(pod)
+
+
+def _find_missing_pod(roll: MemberRoll, pod: str) -> list[str]:
+    """Return a list with one line unless the member has a Pod that is not being deleted."""
+    member = _read_pod(roll, pod)
+    if member.uid:
+        return []
+    return ["its Pod has not ended" if member.body else "it has no Pod"]
 
 
 @dataclass(frozen=True)

@@ -2,15 +2,23 @@
 
 from __future__ import annotations
 
+import json
 import re
+import time
 from collections.abc import Iterator
-from contextlib import suppress
+from contextlib import contextmanager, suppress
+from functools import partial
 from typing import Any
 
 import pytest
 
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.keeper_pod import OPERATOR_SECONDS
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.volumes import Volumes
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql import repair
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.patroni import hold
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.repair import NEW_VOLUME
 from helpers.etcd_repairs import run, succeed
+from helpers.failover import get_object
 from helpers.kubeblocks import make_client
 from helpers.playbooks import kubectl
 from helpers.postgresql import (
@@ -25,6 +33,7 @@ from helpers.postgresql import (
     read_status,
     run_in_postgresql,
     set_options,
+    stop_writers,
 )
 from helpers.postgresql_changes import (
     change,
@@ -36,8 +45,11 @@ from helpers.postgresql_changes import (
     watching,
 )
 from helpers.sized_volumes import RETAINED
+from helpers.uninstall import delete_databases
 from helpers.waiting import wait_for, wait_until
 from lab.settings import Lab
+
+FINALIZERS = {"finalizers": ["kubeblocks.multicluster/volume-replacement"]}
 
 
 @pytest.fixture(scope="module")
@@ -104,6 +116,60 @@ def test_member_runs_again_if_a_killed_run_has_only_deleted_its_claim(lab: Lab) 
     assert {*dict(read_uids(lab, "persistentvolumeclaims").items() - claims.items())} == {context}
 
 
+def test_member_runs_again_if_a_killed_run_has_only_ended_its_pod(lab: Lab) -> None:
+    """Check that a Pod with the finalizer of a killed run gets no successor, until repair has removed the finalizer."""
+    context = min(MEMBERS.keys() - {await_leader(lab)})
+    claims = read_uids(lab, "persistentvolumeclaims")
+    pods = read_uids(lab)
+    pod = MEMBERS[context]
+    leave_ended_pod(lab, context)
+    time.sleep(2 * OPERATOR_SECONDS)
+    assert read_uids(lab) == pods
+    assert "Run repair" in str(read_status(lab)["summary"])
+    repaired = call_for(lab, "database_repair")
+    assert repaired["steps"] == [f"remove the finalizer that an earlier run has left on {pod}"], repaired
+    assert read_uids(lab, "persistentvolumeclaims") == claims and read_status(lab)["failures"] == []
+
+
+def leave_ended_pod(lab: Lab, context: str) -> None:
+    """Leave the Pod of a member as a run does that is killed just before it deletes the member's claim."""
+    pod = MEMBERS[context]
+    hold(make_client(lab, context), NAMESPACE, pod)
+    kubectl(lab, context, "patch", "-n", NAMESPACE, f"pod/{pod}", "-p", json.dumps({"metadata": FINALIZERS}))
+    kubectl(lab, context, "delete", "-n", NAMESPACE, f"pod/{pod}", "--wait=false")
+    wait_until(lambda: get_object(lab, "pods", pod, NAMESPACE, context)["metadata"]["deletionGracePeriodSeconds"] == 0)
+
+
+def test_volume_is_kept_if_the_third_member_fails_while_the_pod_ends(lab: Lab, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Check that the others are checked again when the Pod has ended, and that the member returns with its data."""
+    replaced, third = sorted(MEMBERS.keys() - {await_leader(lab)})
+    claims = read_uids(lab, "persistentvolumeclaims")
+    pods = read_uids(lab)
+    ended = Volumes.ended
+
+    @contextmanager
+    def stop_third_meanwhile(self: Volumes, pod: str, uid: str) -> Iterator[None]:
+        with ended(self, pod, uid):
+            hold(make_client(lab, third), NAMESPACE, MEMBERS[third])
+            wait_until(lambda: "stopped by a playbook" in str(read_status(lab)["summary"]))
+            yield
+
+    with monkeypatch.context() as patch:
+        patch.setattr(Volumes, "ended", stop_third_meanwhile)
+        patch.setattr(repair, "choose_cure", partial(choose_new_volume, MEMBERS[replaced]))
+        refused = call_for(lab, "database_repair", new_volumes=[MEMBERS[replaced]])
+    assert "It may have the only copy of a commit" in refused["msg"], refused
+    await_writes(lab, MEMBERS)  # with the replaced member, because the third is still stopped
+    assert read_uids(lab, "persistentvolumeclaims") == claims and read_uids(lab)[replaced] != pods[replaced]
+    assert call_for(lab, "database_repair")["changed"]
+    check_rows(lab)
+
+
+def choose_new_volume(chosen: str, pod: str, *_arguments: object, **_options: object) -> tuple[str, str]:
+    """Return the cure of a new volume if ``pod`` is the chosen member, although it works, and otherwise no cure."""
+    return (NEW_VOLUME, "a test asks for it") if pod == chosen else ("", "")
+
+
 def test_broken_volume(lab: Lab) -> None:
     context = max(MEMBERS.keys() - {await_leader(lab)})
     claims, pods = read_uids(lab, "persistentvolumeclaims"), [MEMBERS[context]]
@@ -140,3 +206,10 @@ def test_three_full_volumes_and_back(lab: Lab) -> None:
     await_writes(lab, MEMBERS)
     check_rows(lab)
     assert read_sizes(lab) == {3} and read_status(lab)["failures"] == []
+
+
+def test_database_with_the_finalizer_of_a_killed_run_can_be_deleted(lab: Lab) -> None:
+    leave_ended_pod(lab, min(MEMBERS.keys() - {await_leader(lab)}))
+    stop_writers(lab)
+    delete_databases(lab, "postgresql/db")
+    assert not any(make_client(lab, context).list(f"/api/v1/namespaces/{NAMESPACE}/pods") for context in MEMBERS)
