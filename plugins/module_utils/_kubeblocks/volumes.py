@@ -24,11 +24,11 @@ from .keeper_pod import get_claim_name
 from .roll import get_pod_path
 from .rules.cluster_object import get_storage
 from .rules.database import OWNER_KINDS, PLACEMENT_ANNOTATION, Database
+from .rules.members import VOLUME_FINALIZER, has_finalizer, is_ended_by_playbook
 
 _WORKLOAD_LABEL = "workloads.kubeblocks.io/instance"
 _KIND_LABEL = "workloads.kubeblocks.io/managed-by"
 _REPLACED = "kubeblocks.multicluster/volume-replaced"  # a change of this annotation makes the operator act at once
-_FINALIZER = "kubeblocks.multicluster/volume-replacement"  # keeps a Pod that has ended from getting a successor
 _NODE_SECONDS = 45.0  # longer than a Pod of etcd may take to end
 _RETRY_SECONDS = 60.0
 LOST_NODE_CURE = "If its node is gone for good, delete that Node. Otherwise check its events"
@@ -71,11 +71,6 @@ def get_capacity(claim: Mapping[str, Any]) -> int:
     return parse_size(((claim.get("status") or {}).get("capacity") or {}).get("storage", ""))
 
 
-def has_finalizer(metadata: Mapping[str, Any]) -> bool:
-    """Return whether the Pod with this metadata has the finalizer of ``Volumes.ended``."""
-    return _FINALIZER in (metadata.get("finalizers") or [])
-
-
 def remove_finalizer(client: Client, metadata: Mapping[str, Any]) -> None:
     """Remove the finalizer of ``Volumes.ended`` from the Pod with this metadata, if the metadata has it.
 
@@ -85,7 +80,9 @@ def remove_finalizer(client: Client, metadata: Mapping[str, Any]) -> None:
         return
     path = f"{collection_path('v1', 'Pod', metadata['namespace'])}/{metadata['name']}"
     try:
-        client.patch(path, {"metadata": {"$deleteFromPrimitiveList/finalizers": [_FINALIZER]}}, STRATEGIC_MERGE_PATCH)
+        client.patch(
+            path, {"metadata": {"$deleteFromPrimitiveList/finalizers": [VOLUME_FINALIZER]}}, STRATEGIC_MERGE_PATCH
+        )
     except ApiError as problem:
         if problem.status != HTTPStatus.NOT_FOUND:
             raise
@@ -161,8 +158,7 @@ class Volumes:
             metadata = _read_metadata(client, path)
             if metadata.get("uid") != uid or not has_finalizer(metadata):
                 raise deleted
-            # The node sets this to 0 when it has ended all containers. Without a finalizer, the Pod would then be gone.
-            return [] if metadata.get("deletionGracePeriodSeconds") == 0 else ["its Pod has not ended"]
+            return [] if is_ended_by_playbook(metadata) else ["its Pod has not ended"]
 
         def try_removal() -> list[str]:
             try:
@@ -172,15 +168,13 @@ class Volumes:
             return []
 
         try:
-            client.patch(path, {"metadata": {"uid": uid, "finalizers": [_FINALIZER]}}, STRATEGIC_MERGE_PATCH)
+            client.patch(path, {"metadata": {"uid": uid, "finalizers": [VOLUME_FINALIZER]}}, STRATEGIC_MERGE_PATCH)
             client.delete(path, uid=uid)
             await_volume(self.module, pod, find_running, LOST_NODE_CURE)
             yield
         finally:
             for error in wait_until(try_removal, _RETRY_SECONDS):
-                self.module.warn(
-                    f"{pod}: the finalizer {_FINALIZER} may keep it from getting a Pod. Run repair. {error}"
-                )
+                self.module.warn(f"{pod}: a finalizer may keep it from getting a new Pod: {error}. Run repair.")
 
     def replace(self, pod: str, *, force: bool) -> None:
         """Delete the Pod and the PersistentVolumeClaim of a member, with its data, and request new ones.

@@ -17,8 +17,9 @@ from .._kube.reading import end_reading
 from .._kube.wait import wait_until
 from .._kubeblocks.roll import Roll, get_pod_path
 from .._kubeblocks.rules.cluster_object import parse_database
+from .._kubeblocks.rules.members import has_finalizer
 from .._kubeblocks.rules.roll import RollMember, RollView
-from .._kubeblocks.volumes import Volumes, get_owner_path, has_finalizer, is_smaller, remove_finalizer
+from .._kubeblocks.volumes import Volumes, get_owner_path, is_smaller, remove_finalizer
 from .._module import Module
 from .._spec.postgresql import PostgresqlSpec
 from .leader import Switchover

@@ -125,7 +125,8 @@ def test_member_runs_again_if_a_killed_run_has_only_ended_its_pod(lab: Lab) -> N
     leave_ended_pod(lab, context)
     time.sleep(2 * OPERATOR_SECONDS)
     assert read_uids(lab) == pods
-    assert "Run repair" in str(read_status(lab)["summary"])
+    summary = str(read_status(lab)["summary"])
+    assert f"{pod}: stopped by a playbook. Run repair" in summary and "repair_new_volumes" not in summary
     repaired = call_for(lab, "database_repair")
     assert repaired["steps"] == [f"remove the finalizer that an earlier run has left on {pod}"], repaired
     assert read_uids(lab, "persistentvolumeclaims") == claims and read_status(lab)["failures"] == []
@@ -151,7 +152,7 @@ def test_volume_is_kept_if_the_third_member_fails_while_the_pod_ends(lab: Lab, m
     def stop_third_meanwhile(self: Volumes, pod: str, uid: str) -> Iterator[None]:
         with ended(self, pod, uid):
             hold(make_client(lab, third), NAMESPACE, MEMBERS[third])
-            wait_until(lambda: "stopped by a playbook" in str(read_status(lab)["summary"]))
+            wait_until(lambda: f"{MEMBERS[third]}: stopped by a playbook" in str(read_status(lab)["summary"]))
             yield
 
     with monkeypatch.context() as patch:

@@ -18,6 +18,7 @@ from .quorum import QuorumMember
 from .tls import OWN_PREFIX
 
 EVICTED = "it is being evicted, and works until the others can do without it"
+VOLUME_FINALIZER = "kubeblocks.multicluster/volume-replacement"  # keeps an ended Pod from getting a successor
 _AGENT = "kbagent"  # the container that KubeBlocks adds to the Pods of an engine that has actions
 
 
@@ -242,12 +243,28 @@ def can_be_asked(pod: Mapping[str, Any], container: str) -> bool:
     return get_pod_phase(pod, container) == "Running" or is_evicted(pod, container)
 
 
-def get_pod_phase(pod: Mapping[str, Any], container: str) -> str:
-    """Return "Running" if this container of a Pod runs, or else one word that says why it does not.
+def has_finalizer(metadata: Mapping[str, Any]) -> bool:
+    """Return whether a Pod has the finalizer that a playbook sets while it replaces the member's volume."""
+    return VOLUME_FINALIZER in (metadata.get("finalizers") or [])
 
-    Examples are "Pending" and "CrashLoopBackOff". A Pod that is being deleted is always "Terminating". If the container
-    runs but the agent of KubeBlocks is waiting, the result is the reason of the agent.
+
+def is_ended_by_playbook(metadata: Mapping[str, Any]) -> bool:
+    """Return whether a Pod is deleted and has ended for good, and the finalizer of a playbook keeps it from going.
+
+    A node sets the grace period of a Pod to 0 when it has ended all its containers. So does the API server for a Pod
+    that has no node.
     """
+    return has_finalizer(metadata) and metadata.get("deletionGracePeriodSeconds") == 0
+
+
+def get_pod_phase(pod: Mapping[str, Any], container: str) -> str:
+    """Return "Running" if this container of a Pod runs, or else a short reason why it does not.
+
+    Examples are "Pending" and "CrashLoopBackOff". A Pod that is being deleted is "Terminating", unless only a playbook
+    keeps it from going. If the container runs but the agent of KubeBlocks is waiting, the result is the agent's reason.
+    """
+    if is_ended_by_playbook(pod["metadata"]):
+        return "stopped by a playbook"
     if is_being_deleted(pod):
         return "Terminating"
     status = pod["status"]

@@ -17,6 +17,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.rule
     parse_member_state,
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.members import (
+    VOLUME_FINALIZER,
     ListedMember,
     MemberSample,
     MemberState,
@@ -254,6 +255,19 @@ def test_pod_phases(name: str) -> None:
 def test_phase_of_a_deleted_pod() -> None:
     pod = {"metadata": {"deletionTimestamp": "now"}, "status": PHASES["running"][0]}
     assert get_pod_phase(pod, "etcd") == "Terminating"
+
+
+@pytest.mark.parametrize(
+    ("finalizers", "seconds", "expected"),
+    [
+        ([VOLUME_FINALIZER], 0, "stopped by a playbook"),
+        ([VOLUME_FINALIZER], 600, "Terminating"),  # its containers may still run
+        (["example.org/other"], 0, "Terminating"),
+    ],
+)
+def test_phase_of_a_pod_with_a_finalizer(finalizers: list[str], seconds: int, expected: str) -> None:
+    metadata = {"deletionTimestamp": "now", "deletionGracePeriodSeconds": seconds, "finalizers": finalizers}
+    assert get_pod_phase({"metadata": metadata, "status": PHASES["running"][0]}, "etcd") == expected
 
 
 def test_phase_of_a_terminated_container() -> None:
