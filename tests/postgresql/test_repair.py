@@ -53,6 +53,17 @@ def delete_data(database: LocalPostgreSQL, cluster: LocalCluster, *accept: str) 
     database.call(delete, accept=accept)
 
 
+def replace_volume(database: LocalPostgreSQL, cluster: LocalCluster) -> None:
+    """Try to give the member in this cluster a new volume, and accept that its WAL cannot be read."""
+    pod = cluster.member.name
+
+    def replace(module: Module) -> None:
+        roll = MemberRoll(module, database.clients, database.cluster, bool)
+        volumes.give_new_volume(roll, next(each for each in roll.observe().members if each.pod == pod))
+
+    database.call(replace, accept=[f"postgresql.own_wal={pod}.unknown"])
+
+
 def test_data_is_kept_while_the_other_replica_lacks_commits(
     database: LocalPostgreSQL, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -133,10 +144,6 @@ def test_volume_is_kept_if_its_member_starts_after_the_checks(
     container.stop()
     monkeypatch.setattr(volumes, "_CATCH_UP_SECONDS", 10.0)
 
-    def replace(module: Module) -> None:
-        roll = MemberRoll(module, database.clients, database.cluster, bool)
-        volumes.give_new_volume(roll, next(each for each in roll.observe().members if each.pod == replica.member.name))
-
     with ExitStack() as faults:
 
         @contextmanager
@@ -150,8 +157,28 @@ def test_volume_is_kept_if_its_member_starts_after_the_checks(
 
         monkeypatch.setattr(Volumes, "ended", start_before_the_end)
         with pytest.raises(ModuleError, match="It may have the only copy of a commit"):
-            database.call(replace, accept=[f"postgresql.own_wal={replica.member.name}.unknown"])
+            replace_volume(database, replica)
     database.check_rows()
+
+
+def test_volume_is_kept_while_a_pod_that_was_deleted_by_force_still_runs(
+    database: LocalPostgreSQL, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """Check a member that starts at the last moment, and goes on although Kubernetes says that its Pod has ended."""
+    replica = database.await_healthy()[1]
+    container = replica.member.containers[POSTGRESQL]
+    container.stop()
+    monkeypatch.setattr(volumes, "_CATCH_UP_SECONDS", 10.0)
+
+    @contextmanager
+    def start_instead(*_arguments: object) -> Iterator[None]:
+        container.start()
+        database.await_healthy()
+        yield
+
+    monkeypatch.setattr(Volumes, "ended", start_instead)
+    with pytest.raises(ModuleError, match="because it still confirms commits"):
+        replace_volume(database, replica)
 
 
 def test_member_starts_again_if_its_container_was_down_at_the_end(

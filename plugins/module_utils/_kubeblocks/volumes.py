@@ -31,6 +31,7 @@ _KIND_LABEL = "workloads.kubeblocks.io/managed-by"
 _REPLACED = "kubeblocks.multicluster/volume-replaced"  # a change of this annotation makes the operator act at once
 _NODE_SECONDS = 45.0  # longer than a Pod of etcd may take to end
 _RETRY_SECONDS = 60.0
+_POD_DELETED = "{pod}: will not delete its data, because somebody else has deleted its Pod meanwhile. Run again."
 LOST_NODE_CURE = "If its node is gone for good, delete that Node. Otherwise check its events"
 
 
@@ -150,15 +151,11 @@ class Volumes:
         """
         client = self.clients[self.database.get_context(pod)]
         path = get_pod_path(self.database, pod)
-        deleted = ModuleError(f"{pod}: will not delete its data, because its Pod was deleted meanwhile. Run again.")
         if not uid:
-            raise deleted
+            raise ModuleError(_POD_DELETED.format(pod=pod))
 
         def find_running() -> list[str]:
-            metadata = _read_metadata(client, path)
-            if metadata.get("uid") != uid or not has_finalizer(metadata):
-                raise deleted
-            return [] if is_ended_by_playbook(metadata) else ["its Pod has not ended"]
+            return [] if is_ended_by_playbook(self._read_kept_pod(pod, uid)) else ["its Pod has not ended"]
 
         def try_removal() -> list[str]:
             try:
@@ -176,13 +173,23 @@ class Volumes:
             for error in wait_until(try_removal, _RETRY_SECONDS):
                 self.module.warn(f"{pod}: a finalizer may keep it from getting a new Pod: {error}. Run repair.")
 
-    def replace(self, pod: str, *, force: bool) -> None:
+    def _read_kept_pod(self, pod: str, uid: str) -> Mapping[str, Any]:
+        """Return the metadata of a member's Pod, or raise ModuleError unless it has this UID and our finalizer."""
+        metadata = _read_metadata(self.clients[self.database.get_context(pod)], get_pod_path(self.database, pod))
+        if metadata.get("uid") != uid or not has_finalizer(metadata):
+            raise ModuleError(_POD_DELETED.format(pod=pod))
+        return metadata
+
+    def replace(self, pod: str, *, force: bool, ended_uid: str = "") -> None:
         """Delete the Pod and the PersistentVolumeClaim of a member, with its data, and request new ones.
 
         If the operator would still create smaller volumes, this first makes it request ``size``. This waits until the
         old objects are gone, but not for the new ones. With ``force``, the deletion of the Pod is forced if its node
         has not ended it after 45 seconds. This deletes in check mode too. Raises ApiError, and ModuleError after the
         option ``wait_timeout``.
+
+        Within the block of ``ended``, ``ended_uid`` is the UID of that Pod. If somebody has removed its finalizer, a
+        successor may use the volume. Nothing is deleted then, and ModuleError is raised.
         """
         if is_size_new(self.control, self.database, self.size):
             self.request(self.size)
@@ -196,9 +203,10 @@ class Volumes:
             is_old = old[path] and _read_uid(client, path) == old[path]
             return [f"{describe_path(path)} still exists"] if is_old else []
 
+        kept = self._read_kept_pod(pod, ended_uid) if ended_uid else {}
         for path in filter(old.get, old):
             client.delete(path, uid=old[path])
-        remove_finalizer(client, _read_metadata(client, pod_path))
+        remove_finalizer(client, kept)
         if force and wait_until(lambda: list_old(pod_path), _NODE_SECONDS):
             client.delete(pod_path, uid=old[pod_path], is_forced=True)
         await_volume(self.module, pod, lambda: list_old(pod_path) or list_old(claim_path), LOST_NODE_CURE)

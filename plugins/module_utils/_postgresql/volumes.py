@@ -174,14 +174,22 @@ def _require_shared_history(roll: MemberRoll, pod: str) -> None:
         )
 
 
-def _await_others(roll: MemberRoll, pod: str, keep_stopped: Callable[[Members], str] = lambda _members: "") -> None:
+def _await_others(
+    roll: MemberRoll,
+    pod: str,
+    keep_stopped: Callable[[Members], str] = lambda _members: "",
+    last_report: Report | None = None,
+) -> None:
     """Wait until the other members have all commits of the member ``pod``, or raise ModuleError.
 
     The members are read again and again for up to 30 seconds. ``keep_stopped`` gets each reading. It may stop the
     member again if that has started, and returns a reason to wait in that case, or else an empty string.
+    ``last_report`` is the report of a member whose Pod has ended since. Its vote still counts, because the risk
+    ``postgresql.one_copy`` that a person has accepted may rest on it.
     """
     earlier: dict[str, Report] | None = roll.read().reports
     accepted = roll.module.spec.accept
+    remembered = {pod: last_report} if last_report else {}
 
     def find_missing() -> list[str]:
         nonlocal earlier
@@ -192,7 +200,7 @@ def _await_others(roll: MemberRoll, pod: str, keep_stopped: Callable[[Members], 
         if earlier is None:
             earlier = roll.read().reports
             return ["it has only just stopped"]
-        obstacle = find_data_obstacle(pod, earlier, members.reports, accepted)
+        obstacle = find_data_obstacle(pod, earlier, remembered | members.reports, accepted)
         earlier = choose_earlier_reports(earlier, members.reports)
         return [obstacle] if obstacle else list(members.unreachable)
 
@@ -216,17 +224,27 @@ def give_new_volume(roll: MemberRoll, member: RollMember) -> None:
     """
     pod = member.pod
     roll.module.display(f"{roll.database.key}: give a new volume to {roll.describe(member)}")
+    if _read_pod(roll, pod).body is None:
+        roll.volumes.request_pods()
     await_volume(roll.module, pod, partial(_find_missing_pod, roll, pod), LOST_NODE_CURE)
     with without_own_commits(roll, pod):
         checked = roll.members.by_pod[pod]
-        # The offer may rest on the vote of this member, which cannot be read once its Pod has ended.
-        one_copy = offer_one_copy(pod, roll.members.reports)
-        is_one_copy_accepted = one_copy != "" and one_copy in roll.module.spec.accept
+        if not checked.has_exited and may_have_run(checked, _read_pod(roll, pod)):  # its WAL was not checked
+            raise ModuleError(f"{pod}: will not delete its data, because its Pod has only just started. Run again.")
         with roll.volumes.ended(pod, checked.uid):
-            if not (is_one_copy_accepted or is_doomed(checked)):
-                _await_others(roll, pod)
-            roll.volumes.replace(pod, force=False)  # a Pod that is given up could still run, and vote a second time
+            if not is_doomed(checked):  # otherwise the volume has gone with the Pod
+                _await_others(roll, pod, partial(_find_confirmations, pod), checked.report)
+            # A Pod that is given up could still run, and vote a second time.
+            roll.volumes.replace(pod, force=False, ended_uid=checked.uid)
     roll.replaced.append(pod)
+
+
+def _find_confirmations(pod: str, members: Members) -> str:
+    """Return a reason to wait if a member whose Pod has ended still confirms commits, or else an empty string.
+
+    That can happen if somebody has forced the deletion of the Pod while its node still runs it.
+    """
+    return "it still confirms commits" if members.is_confirming(pod) else ""
 
 
 def _find_missing_pod(roll: MemberRoll, pod: str) -> list[str]:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 import re
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from functools import partial
 from typing import Any
@@ -49,7 +49,7 @@ from helpers.uninstall import delete_databases
 from helpers.waiting import wait_for, wait_until
 from lab.settings import Lab
 
-FINALIZERS = {"finalizers": ["kubeblocks.multicluster/volume-replacement"]}
+FINALIZERS = ["kubeblocks.multicluster/volume-replacement"]
 
 
 @pytest.fixture(scope="module")
@@ -132,33 +132,39 @@ def test_member_runs_again_if_a_killed_run_has_only_ended_its_pod(lab: Lab) -> N
     assert read_uids(lab, "persistentvolumeclaims") == claims and read_status(lab)["failures"] == []
 
 
+def test_member_gets_its_volume_if_a_killed_run_has_left_the_finalizer(lab: Lab) -> None:
+    """Check that repair finishes the work of a run that was killed just after it had deleted the claim."""
+    context = min(MEMBERS.keys() - {await_leader(lab)})
+    claims = read_uids(lab, "persistentvolumeclaims")
+    with watching(lab):
+        leave_ended_pod(lab, context)
+        kubectl(lab, context, "delete", "-n", NAMESPACE, f"pvc/data-{MEMBERS[context]}", "--wait=false")
+        repaired = call_for(lab, "database_repair", new_volumes=[MEMBERS[context]])
+        assert repaired["changed"] and not repaired.get("failed"), repaired
+    assert {*dict(read_uids(lab, "persistentvolumeclaims").items() - claims.items())} == {context}
+
+
 def leave_ended_pod(lab: Lab, context: str) -> None:
     """Leave the Pod of a member as a run does that is killed just before it deletes the member's claim."""
     pod = MEMBERS[context]
     hold(make_client(lab, context), NAMESPACE, pod)
-    kubectl(lab, context, "patch", "-n", NAMESPACE, f"pod/{pod}", "-p", json.dumps({"metadata": FINALIZERS}))
+    patch = json.dumps({"metadata": {"finalizers": FINALIZERS}})
+    kubectl(lab, context, "patch", "-n", NAMESPACE, f"pod/{pod}", "-p", patch)
     kubectl(lab, context, "delete", "-n", NAMESPACE, f"pod/{pod}", "--wait=false")
     wait_until(lambda: get_object(lab, "pods", pod, NAMESPACE, context)["metadata"]["deletionGracePeriodSeconds"] == 0)
 
 
-def test_volume_is_kept_if_the_third_member_fails_while_the_pod_ends(lab: Lab, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_volume_is_kept_if_the_third_member_fails_while_the_pod_ends(lab: Lab) -> None:
     """Check that the others are checked again when the Pod has ended, and that the member returns with its data."""
     replaced, third = sorted(MEMBERS.keys() - {await_leader(lab)})
     claims = read_uids(lab, "persistentvolumeclaims")
     pods = read_uids(lab)
-    ended = Volumes.ended
 
-    @contextmanager
-    def stop_third_meanwhile(self: Volumes, pod: str, uid: str) -> Iterator[None]:
-        with ended(self, pod, uid):
-            hold(make_client(lab, third), NAMESPACE, MEMBERS[third])
-            wait_until(lambda: f"{MEMBERS[third]}: stopped by a playbook" in str(read_status(lab)["summary"]))
-            yield
+    def stop_third() -> None:
+        hold(make_client(lab, third), NAMESPACE, MEMBERS[third])
+        wait_until(lambda: f"{MEMBERS[third]}: stopped by a playbook" in str(read_status(lab)["summary"]))
 
-    with monkeypatch.context() as patch:
-        patch.setattr(Volumes, "ended", stop_third_meanwhile)
-        patch.setattr(repair, "choose_cure", partial(choose_new_volume, MEMBERS[replaced]))
-        refused = call_for(lab, "database_repair", new_volumes=[MEMBERS[replaced]])
+    refused = replace_volume(lab, replaced, stop_third)
     assert "It may have the only copy of a commit" in refused["msg"], refused
     await_writes(lab, MEMBERS)  # with the replaced member, because the third is still stopped
     assert read_uids(lab, "persistentvolumeclaims") == claims and read_uids(lab)[replaced] != pods[replaced]
@@ -166,9 +172,39 @@ def test_volume_is_kept_if_the_third_member_fails_while_the_pod_ends(lab: Lab, m
     check_rows(lab)
 
 
-def choose_new_volume(chosen: str, pod: str, *_arguments: object, **_options: object) -> tuple[str, str]:
-    """Return the cure of a new volume if ``pod`` is the chosen member, although it works, and otherwise no cure."""
-    return (NEW_VOLUME, "a test asks for it") if pod == chosen else ("", "")
+def test_volume_is_kept_if_somebody_removes_the_finalizer(lab: Lab) -> None:
+    """Check that no claim is deleted under the successor of the ended Pod, with the command from the documentation."""
+    context = min(MEMBERS.keys() - {await_leader(lab)})
+    claims = read_uids(lab, "persistentvolumeclaims")
+    patch = json.dumps({"metadata": {"$deleteFromPrimitiveList/finalizers": FINALIZERS}})
+    remove = partial(kubectl, lab, context, "patch", "-n", NAMESPACE, "pod", MEMBERS[context], "-p", patch)
+    with watching(lab):
+        refused = replace_volume(lab, context, remove)
+        await_leader(lab)
+    assert "will not delete its data, because somebody else has deleted its Pod" in refused["msg"], refused
+    assert read_uids(lab, "persistentvolumeclaims") == claims
+
+
+def replace_volume(lab: Lab, context: str, interfere: Callable[[], object]) -> dict[str, Any]:
+    """Make repair give a member a new volume although the member works, and return the result of the module.
+
+    ``interfere`` is called as soon as the Pod of the member has ended.
+    """
+    ended = Volumes.ended
+
+    @contextmanager
+    def end_and_interfere(self: Volumes, pod: str, uid: str) -> Iterator[None]:
+        with ended(self, pod, uid):
+            interfere()
+            yield
+
+    def choose_cure(pod: str, *_arguments: object, **_options: object) -> tuple[str, str]:
+        return (NEW_VOLUME, "a test asks for it") if pod == MEMBERS[context] else ("", "")
+
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(Volumes, "ended", end_and_interfere)
+        patch.setattr(repair, "choose_cure", choose_cure)
+        return call_for(lab, "database_repair", new_volumes=[MEMBERS[context]])
 
 
 def test_broken_volume(lab: Lab) -> None:

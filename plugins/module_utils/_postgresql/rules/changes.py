@@ -210,6 +210,10 @@ class Members:
         lagging = {pod for pod, each in self.reports.items() if each.is_streaming and each.lag > MAX_LAG}
         return bool(self.primary and unhealthy) and all(each.role == WARM or each.pod in lagging for each in unhealthy)
 
+    def is_confirming(self, pod: str) -> bool:
+        """Return whether any member reports that the member ``pod`` confirms its commits."""
+        return any(pod in each.confirming for each in self.reports.values())
+
     def list_writable(self) -> list[str]:
         """Return the names of the read-only members that may write again, with the primary last.
 
@@ -343,7 +347,7 @@ def is_stopped(members: Members, pod: str) -> bool:
     either.
     """
     member = members.by_pod[pod]
-    if any(pod in each.confirming for each in members.reports.values()):
+    if members.is_confirming(pod):
         return False
     return member.is_kept_stopped or not member.is_started
 
