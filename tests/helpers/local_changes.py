@@ -12,13 +12,14 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._findings.
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.volumes import get_owner_path
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.repair import Repair
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.roll import SetupRoll
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.roll import MemberRoll, SetupRoll
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.logins import Login
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.objects import render
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.settings import POSTGRESQL
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.setup import Setup
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.trial import try_in_container
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.users import Users
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.volumes import give_new_volume
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.option import make_argument_spec
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.postgresql import PostgresqlSpec
 from helpers.local_postgresql import LocalCluster, LocalPostgreSQL
@@ -69,7 +70,7 @@ def repair(
     ``accept`` has the ids of accepted risks. The cluster ``marked`` is left out, as if it were marked. ``timeout`` is
     the module's ``wait_timeout``, in seconds. Raises ModuleError if the repair is refused or fails.
     """
-    clients = {context: each for context, each in database.clients.items() if not marked or context != marked.context}
+    clients = _select_unmarked(database, marked)
 
     def run(module: Module[PostgresqlSpec]) -> list[str]:
         work = Repair(module, clients, database.cluster, bool)
@@ -78,6 +79,28 @@ def repair(
         return work.steps
 
     return database.call(run, wait_timeout=timeout, accept=accept)
+
+
+def replace_volume(
+    database: LocalPostgreSQL, cluster: LocalCluster, *accept: str, marked: LocalCluster | None = None
+) -> None:
+    """Give the member in this cluster a new volume as repair does, even if its WAL cannot be read.
+
+    There is no API server, so the caller must stand in for ``Volumes.ended`` and ``Volumes.replace``. ``accept`` and
+    ``marked`` are as for ``repair``. Raises ModuleError if the member may not lose its data.
+    """
+    pod = cluster.member.name
+
+    def run(module: Module) -> None:
+        roll = MemberRoll(module, _select_unmarked(database, marked), database.cluster, bool)
+        give_new_volume(roll, next(each for each in roll.observe().members if each.pod == pod))
+
+    database.call(run, accept=[f"postgresql.own_wal={pod}.unknown", *accept])
+
+
+def _select_unmarked(database: LocalPostgreSQL, marked: LocalCluster | None) -> dict[str, Any]:
+    """Return the clients of all clusters but the marked one, by context."""
+    return {context: each for context, each in database.clients.items() if not marked or context != marked.context}
 
 
 def complete_entries(**entries: Any) -> dict[str, Any]:

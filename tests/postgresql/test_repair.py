@@ -30,6 +30,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresq
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.roll import MemberRoll
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.settings import POSTGRESQL
 from helpers.last_member import go_on_alone, leave_one_that_starts, read_offer
+from helpers.local_changes import replace_volume
 from helpers.local_faults import BROKEN_CONTROL, break_data, cut_off, cut_off_primary, frozen, frozen_child, lagging
 from helpers.local_postgresql import LocalCluster, LocalPostgreSQL
 from helpers.waiting import wait_until
@@ -51,17 +52,6 @@ def delete_data(database: LocalPostgreSQL, cluster: LocalCluster, *accept: str) 
             change_volume(database.clients[cluster.context], NAMESPACE, cluster.member.name, "delete-data")
 
     database.call(delete, accept=accept)
-
-
-def replace_volume(database: LocalPostgreSQL, cluster: LocalCluster) -> None:
-    """Try to give the member in this cluster a new volume, and accept that its WAL cannot be read."""
-    pod = cluster.member.name
-
-    def replace(module: Module) -> None:
-        roll = MemberRoll(module, database.clients, database.cluster, bool)
-        volumes.give_new_volume(roll, next(each for each in roll.observe().members if each.pod == pod))
-
-    database.call(replace, accept=[f"postgresql.own_wal={pod}.unknown"])
 
 
 def test_data_is_kept_while_the_other_replica_lacks_commits(

@@ -3,18 +3,20 @@
 from __future__ import annotations
 
 import re
-from contextlib import ExitStack
+from collections.abc import Iterator
+from contextlib import ExitStack, contextmanager
 from typing import Any
 
 import pytest
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._guard.places import FILES, VOLUME, VOTE
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ModuleError
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.volumes import Volumes
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql import alone
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.patroni import hold
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.members import get_reports
 from helpers.last_member import go_on_alone, leave_one_that_starts, read_offer
-from helpers.local_changes import repair
+from helpers.local_changes import repair, replace_volume
 from helpers.local_faults import (
     BROKEN_CONTROL,
     break_data,
@@ -69,6 +71,36 @@ def test_replica_is_broken_and_the_other_is_lost(database: LocalPostgreSQL) -> N
     with stopped(lost.member):
         repair(database, *read_offers(database, marked=lost), marked=lost)
         database.await_writes(primary, broken)
+    database.check_rows()
+
+
+def test_one_copy_is_only_enough_while_the_primary_works(
+    database: LocalPostgreSQL, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """Check that an accepted risk which rests on the vote of a member outlasts its Pod, but not the primary."""
+    primary, broken, lost = database.await_healthy()
+    break_data(database, broken, BROKEN_CONTROL)
+    ending = [broken]
+    replaced = list[str]()
+
+    @contextmanager
+    def stop_containers(*_arguments: object) -> Iterator[None]:
+        with ExitStack() as faults:
+            for each in ending:
+                faults.enter_context(stopped(each.member))
+            yield
+
+    monkeypatch.setattr(Volumes, "ended", stop_containers)
+    monkeypatch.setattr(Volumes, "replace", lambda _self, pod, **_options: replaced.append(pod))
+    with stopped(lost.member):
+        (risk,) = read_offers(database, marked=lost)
+        replace_volume(database, broken, risk, marked=lost)
+        ending.append(primary)
+        with pytest.raises(ModuleError, match="neither of the others is an elected primary"):
+            replace_volume(database, broken, risk, marked=lost)
+    assert replaced == [broken.member.name]
+    database.await_writes(primary, lost)
+    repair(database)
     database.check_rows()
 
 
