@@ -156,13 +156,14 @@ def leave_ended_pod(lab: Lab, context: str) -> None:
 
 def test_volume_is_kept_if_the_third_member_fails_while_the_pod_ends(lab: Lab) -> None:
     """Check that the others are checked again when the Pod has ended, and that the member returns with its data."""
-    replaced, third = sorted(MEMBERS.keys() - {await_leader(lab)})
+    primary = await_leader(lab)
+    replaced, third = sorted(MEMBERS.keys() - {primary})
     claims = read_uids(lab, "persistentvolumeclaims")
     pods = read_uids(lab)
 
     def stop_third() -> None:
         hold(make_client(lab, third), NAMESPACE, MEMBERS[third])
-        wait_until(lambda: f"{MEMBERS[third]}: stopped by a playbook" in str(read_status(lab)["summary"]))
+        wait_until(lambda: query(lab, primary, "SELECT count(*) FROM pg_stat_replication") == "0")
 
     refused = replace_volume(lab, replaced, stop_third)
     assert "It may have the only copy of a commit" in refused["msg"], refused
