@@ -6,7 +6,12 @@ from contextlib import ExitStack
 
 import pytest
 
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._guard.backup.archive import (
+    SEGMENT_BYTES,
+    get_number,
+)
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._guard.election.election import WARM
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._guard.wal_files import format_lsn, get_segment
 from helpers.local_clients import begin_savepoints, make_checkpoints, make_wal_statement
 from helpers.local_faults import (
     cut,
@@ -16,6 +21,7 @@ from helpers.local_faults import (
     restart_with_key,
     set_leader_key,
     slow_link,
+    stopped,
     without_power,
 )
 from helpers.local_postgresql import RETURN_SECONDS, LocalPostgreSQL
@@ -45,6 +51,35 @@ def test_primary_is_lost_while_the_replicas_fetch_its_first_segment(database: Lo
         database.await_writes(*others)
         (new,) = (each for each in others if each.query("SELECT pg_is_in_recovery()") == "f")
         database.check_rows(new)
+    database.check_rows()
+
+
+@pytest.mark.parametrize("segments", [1, 2], ids=["in the next segment", "after a whole segment"])
+def test_primary_is_lost_in_the_middle_of_a_record(database: LocalPostgreSQL, segments: int) -> None:
+    """Check that writes go on if the WAL of both replicas ends with a segment, in the middle of a record.
+
+    That is common during a bulk load. The new timeline then begins in an earlier segment than the one that the other
+    replica waits for. To stop the replicas there, the file of the next segment is one that they may not write.
+    """
+    old, *others = database.await_healthy()
+    old.query("SELECT pg_switch_wal()")
+    database.await_writes()
+    current = old.query("SELECT pg_walfile_name(pg_current_wal_insert_lsn())")
+    number = get_number(current) + segments
+    name = get_segment(int(current[:8], 16), number).name
+    blocked = [each.list_wal(current)[0].with_name(name) for each in others]
+    for path in blocked:
+        path.unlink(missing_ok=True)
+        path.touch(0o444)
+    old.query(f"SELECT pg_logical_emit_message(false, '', repeat('x', {segments * SEGMENT_BYTES}))")
+    received = f"SELECT pg_last_wal_receive_lsn() = '{format_lsn(number * SEGMENT_BYTES)}'"
+    wait_until(lambda: all(each.query(received) == "t" for each in others), "the end of the segment")
+    with stopped(old.member):
+        for path in blocked:
+            path.unlink()
+        database.await_writes(*others, timeout=RETURN_SECONDS)
+        (new,) = (each for each in others if each.query("SELECT pg_is_in_recovery()") == "f")
+        database.check_rows(new, *(each for each in others if each != new))
     database.check_rows()
 
 

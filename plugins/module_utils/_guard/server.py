@@ -383,6 +383,17 @@ class Server:
                     write_file(DATA / "standby.signal", "")
                 _signal_postmaster(signal.SIGINT)
 
+    def stop_without_torn_record(self, end: Position) -> None:
+        """Begin a fast shutdown of the standby that was last observed, and erase the incomplete WAL record at ``end``.
+
+        The shutdown is needed because the server keeps the beginning of that record in memory. Nothing happens if the
+        server has restarted since the observation.
+        """
+        with lock_starts():  # so that the next run does not read the record again
+            if self.seen.run and read_run()[0] == self.seen.run:
+                _signal_postmaster(signal.SIGINT)  # first: if the guard is killed now, it finds the record again
+                wal_files.erase_torn_record(end)
+
 
 def _count_startup_ticks() -> int:
     """Return the processor time of the process that replays the WAL, in clock ticks, or 0 if there is none."""

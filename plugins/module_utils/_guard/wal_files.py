@@ -10,7 +10,11 @@ Two habits of PostgreSQL work against that:
 - A standby adopts a timeline as soon as it has its history file. If it is promoted before it has reached that timeline,
   the history that it writes is wrong.
 
-``prepare_start`` undoes both. The functions that read or write files raise OSError and WalError.
+``prepare_start`` undoes both. A third habit would make a standby confirm commits that it does not have. If its WAL ends
+with an incomplete record that reaches into the next segment, it asks a new primary for that next segment, although the
+new timeline begins in the one before. ``erase_torn_record`` prevents that.
+
+The functions that read or write files raise OSError and WalError.
 """
 
 from __future__ import annotations
@@ -38,6 +42,7 @@ _PAGE_BYTES = 8192
 _PAGE_HEADER_BYTES = 24
 _SEGMENT_HEADER_BYTES = 40
 _ALIGNMENT = 8
+_LENGTH_BYTES = 4  # the first field of a WAL record is its length
 _PLACEHOLDER = "# No member has written this timeline, as far as this one knows.\n"
 # What pg_waldump prints.
 _NO_RECORD = "could not find a valid record"
@@ -182,6 +187,41 @@ def find_record_end(start: int, length: int, *, is_switch: bool) -> int:
         end += _PAGE_HEADER_BYTES if end % SEGMENT_BYTES else _SEGMENT_HEADER_BYTES
     end += left
     return end + -end % SEGMENT_BYTES if is_switch else end
+
+
+def has_torn_record(end: Position) -> bool:
+    """Check whether a WAL record begins at ``end`` of which the files have all bytes up to the end of its segment.
+
+    ``end`` is the end of the last whole record. A primary flushes each segment as soon as it is full, so a standby
+    often has such a record when a primary is lost that was writing a lot.
+    """
+    start = _find_record_start(end.lsn)
+    number, offset = divmod(start, SEGMENT_BYTES)
+    boundary = (number + 1) * SEGMENT_BYTES
+    try:
+        with get_segment(end.timeline, number).open("rb") as file:
+            length = int.from_bytes(os.pread(file.fileno(), _LENGTH_BYTES, offset), sys.byteorder)
+            last_page = os.pread(file.fileno(), _PAGE_HEADER_BYTES, SEGMENT_BYTES - _PAGE_BYTES)
+    except FileNotFoundError:
+        return False
+    is_full = _parse_address(last_page) == boundary - _PAGE_BYTES
+    return is_full and find_record_end(start, length, is_switch=False) > boundary
+
+
+def erase_torn_record(end: Position) -> None:
+    """Set the length of the incomplete WAL record at ``end`` to zero, so that PostgreSQL finds no record there."""
+    number, offset = divmod(_find_record_start(end.lsn), SEGMENT_BYTES)
+    segment = get_segment(end.timeline, number)
+    with segment.open("r+b") as file:
+        os.pwrite(file.fileno(), bytes(_LENGTH_BYTES), offset)
+    sync(segment)
+
+
+def _find_record_start(end: int) -> int:
+    """Return the LSN of the next WAL record from ``end`` on, which is after the header if a page begins there."""
+    if end % _PAGE_BYTES:
+        return end
+    return end + (_PAGE_HEADER_BYTES if end % SEGMENT_BYTES else _SEGMENT_HEADER_BYTES)
 
 
 def has_record_after(position: Position, *options: str) -> bool:

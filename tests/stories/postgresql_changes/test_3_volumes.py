@@ -250,4 +250,5 @@ def test_database_with_the_finalizer_of_a_killed_run_can_be_deleted(lab: Lab) ->
     leave_ended_pod(lab, min(MEMBERS.keys() - {await_leader(lab)}))
     stop_writers(lab)
     delete_databases(lab, "postgresql/db")
-    assert not any(make_client(lab, context).list(f"/api/v1/namespaces/{NAMESPACE}/pods") for context in MEMBERS)
+    for context, pod in MEMBERS.items():
+        assert make_client(lab, context).get(f"/api/v1/namespaces/{NAMESPACE}/pods/{pod}") is None

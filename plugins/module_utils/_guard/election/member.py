@@ -244,7 +244,8 @@ class Member:
         """Check whether this member's WAL is a part of the primary's history, so that the member may stream.
 
         The check ends the WAL receiver of a standby, and the result is False while its final position is not certain. A
-        standby that has heard of a timeline outside of that history is restarted, and gets False too.
+        standby that has heard of a timeline outside of that history is restarted, and gets False too. So is one that
+        waits in the next segment for the rest of a record at which the primary's history leaves its timeline.
         """
         if own.role == STARTING:
             # After a copy or a rewind, PostgreSQL needs WAL before its data is whole.
@@ -258,6 +259,13 @@ class Member:
         history = {primary.position.timeline, *(fork.timeline for fork in primary.forks)}
         if wal_files.find_highest_timeline() not in history:
             self._restart("it has heard of a timeline that is not in the history of the primary")
+            return False
+        if position in primary.forks and wal_files.has_torn_record(position):
+            # It would stream from the next segment on, and confirm the commits before that without having them.
+            _logger.warning(
+                "restarting this standby: it waits for the rest of a WAL record that the primary has dropped"
+            )
+            self.server.stop_without_torn_record(position)
             return False
         return True
 
