@@ -9,7 +9,7 @@ releases:
         - PostgreSQL 14 and 18 with a member in each of three clusters. It fails over by itself when a cluster is lost.
           Each commit and each election needs two of the three members. Applications use one local address, also with
           PgBouncer.
-        - A replica whose WAL ends in the middle of a record, as during a bulk load, follows a new primary after a
+        - A replica whose WAL ends in the middle of a record, as after a full volume, follows a new primary after a
           restart.
         - A primary whose disk hangs is replaced too, and one that is only busy keeps its sessions. While commits are
           stuck, the proxies hold new connections back, so that no cancelled commit is reported as done.

@@ -2,7 +2,12 @@
 
 from __future__ import annotations
 
-from contextlib import ExitStack
+import fcntl
+import signal
+import time
+from collections.abc import Iterator, Sequence
+from contextlib import ExitStack, contextmanager
+from pathlib import Path
 
 import pytest
 
@@ -11,6 +16,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._guard.bac
     get_number,
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._guard.election.election import WARM
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._guard.places import FILES
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._guard.wal_files import format_lsn, get_segment
 from helpers.local_clients import begin_savepoints, make_checkpoints, make_wal_statement
 from helpers.local_faults import (
@@ -24,7 +30,7 @@ from helpers.local_faults import (
     stopped,
     without_power,
 )
-from helpers.local_postgresql import RETURN_SECONDS, LocalPostgreSQL
+from helpers.local_postgresql import RETURN_SECONDS, LocalCluster, LocalPostgreSQL
 from helpers.waiting import wait_until
 
 
@@ -54,33 +60,72 @@ def test_primary_is_lost_while_the_replicas_fetch_its_first_segment(database: Lo
     database.check_rows()
 
 
+def tear_record(primary: LocalCluster, replicas: Sequence[LocalCluster], segments: int = 1) -> list[Path]:
+    """Make the WAL of the replicas end with a segment, in the middle of a record that is so many segments long.
+
+    To stop the replicas there, the file of the next segment is one that they may not write. Returns the paths of these
+    files, which the caller deletes when the primary is gone.
+    """
+    primary.query("SELECT pg_switch_wal()")
+    primary.query("SELECT pg_logical_emit_message(true, '', '')")  # waits until a replica has the new segment
+    current = primary.query("SELECT pg_walfile_name(pg_current_wal_insert_lsn())")
+    number = get_number(current) + segments
+    blocked = [each.list_wal("0*")[0].with_name(get_segment(int(current[:8], 16), number).name) for each in replicas]
+    for path in blocked:
+        path.unlink(missing_ok=True)
+        path.touch(0o444)
+    primary.query(f"SELECT pg_logical_emit_message(false, '', repeat('x', {segments * SEGMENT_BYTES}))")
+    received = f"SELECT pg_last_wal_receive_lsn() = '{format_lsn(number * SEGMENT_BYTES)}'"
+    wait_until(lambda: all(each.query(received) == "t" for each in replicas), "the end of the segment")
+    return blocked
+
+
 @pytest.mark.parametrize("segments", [1, 2], ids=["in the next segment", "after a whole segment"])
 def test_primary_is_lost_in_the_middle_of_a_record(database: LocalPostgreSQL, segments: int) -> None:
     """Check that writes go on if the WAL of both replicas ends with a segment, in the middle of a record.
 
-    That is common during a bulk load. The new timeline then begins in an earlier segment than the one that the other
-    replica waits for. To stop the replicas there, the file of the next segment is one that they may not write.
+    The new timeline then begins in an earlier segment than the one that the other replica waits for.
     """
     old, *others = database.await_healthy()
-    old.query("SELECT pg_switch_wal()")
-    database.await_writes()
-    current = old.query("SELECT pg_walfile_name(pg_current_wal_insert_lsn())")
-    number = get_number(current) + segments
-    name = get_segment(int(current[:8], 16), number).name
-    blocked = [each.list_wal(current)[0].with_name(name) for each in others]
-    for path in blocked:
-        path.unlink(missing_ok=True)
-        path.touch(0o444)
-    old.query(f"SELECT pg_logical_emit_message(false, '', repeat('x', {segments * SEGMENT_BYTES}))")
-    received = f"SELECT pg_last_wal_receive_lsn() = '{format_lsn(number * SEGMENT_BYTES)}'"
-    wait_until(lambda: all(each.query(received) == "t" for each in others), "the end of the segment")
+    blocked = tear_record(old, others, segments)
     with stopped(old.member):
         for path in blocked:
             path.unlink()
-        database.await_writes(*others, timeout=RETURN_SECONDS)
-        (new,) = (each for each in others if each.query("SELECT pg_is_in_recovery()") == "f")
-        database.check_rows(new, *(each for each in others if each != new))
+        database.check_rows(*database.await_winner(others))
     database.check_rows()
+
+
+def test_replica_with_a_torn_record_starts_slowly_after_the_election(database: LocalPostgreSQL) -> None:
+    """Check that such a replica does not skip the first segment of the new timeline while its server still starts."""
+    old, late, other = database.await_healthy()
+    blocked = tear_record(old, [late, other])
+    files = blocked[0].parents[1]
+    with stopped(old.member):
+        with frozen(late.member, "patroni", "guard"):  # after a clean shutdown, it needs all WAL up to that record
+            late.run("pg_ctl", "stop", "--mode=fast", "-D", str(FILES))
+            late.member.stop()
+        unsynced = [path for path in old.list_wal(24 * "?") if path.name >= blocked[0].name]
+        for path in (*blocked, *unsynced):
+            path.unlink()
+    new, _third = database.await_winner([old, other])
+    new.query("SELECT pg_switch_wal()")
+    count_panics = late.watch_log("PANIC")
+    with opening_slowly(files / "pg_logical/replorigin_checkpoint"):
+        late.member.start()
+    database.check_rows()
+    assert count_panics() == 0
+
+
+@contextmanager
+def opening_slowly(path: Path) -> Iterator[None]:
+    """Hold up the first process that opens this file for 1.5 seconds, as a slow disk would, at the end of the block."""
+    handler = signal.signal(signal.SIGIO, lambda *_arguments: None)  # the kernel announces the other process with this
+    with path.open("rb") as file:
+        fcntl.fcntl(file, fcntl.F_SETLEASE, fcntl.F_WRLCK)
+        yield
+        wait_until(lambda: fcntl.fcntl(file, fcntl.F_GETLEASE) != fcntl.F_WRLCK, "a process that opens the file")
+        time.sleep(1.5)
+    signal.signal(signal.SIGIO, handler)
 
 
 def test_last_commits_are_only_in_a_replica_that_answers_no_queries(database: LocalPostgreSQL) -> None:

@@ -193,7 +193,7 @@ def has_torn_record(end: Position) -> bool:
     """Check whether a WAL record begins at ``end`` of which the files have all bytes up to the end of its segment.
 
     ``end`` is the end of the last whole record. A primary flushes each segment as soon as it is full, so a standby
-    often has such a record when a primary is lost that was writing a lot.
+    can have such a record if its primary was lost just then, or had no room for the next segment.
     """
     start = _find_record_start(end.lsn)
     number, offset = divmod(start, SEGMENT_BYTES)

@@ -248,11 +248,7 @@ class Member:
         waits in the next segment for the rest of a record at which the primary's history leaves its timeline.
         """
         if own.role == STARTING:
-            # After a copy or a rewind, PostgreSQL needs WAL before its data is whole.
-            needed = wal_files.read_control().minimum
-            if needed.timeline == primary.position.timeline:
-                return True
-            return self._waits_for_wal(needed) and election.is_on_history(needed, primary)
+            return self._may_stream_while_starting(primary)
         position = self._read_final_position()
         if position is None or not election.is_on_history(position, primary):
             return False
@@ -268,6 +264,18 @@ class Member:
             self.server.stop_without_torn_record(position)
             return False
         return True
+
+    def _may_stream_while_starting(self, primary: State) -> bool:
+        """Check whether a server that is no standby yet may stream, as it must after a copy or a rewind.
+
+        PostgreSQL then needs WAL up to its minimum recovery point before its data is whole.
+        """
+        needed = wal_files.read_control().minimum
+        if needed.timeline == primary.position.timeline:
+            return True
+        if needed in primary.forks and wal_files.has_torn_record(needed):
+            return False  # it needs no more WAL to become a standby, and is then restarted without that record
+        return self._waits_for_wal(needed) and election.is_on_history(needed, primary)
 
     @staticmethod
     def _waits_for_wal(needed: Position) -> bool:
