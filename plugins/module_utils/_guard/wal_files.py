@@ -183,19 +183,18 @@ def find_record_end(start: int, length: int, *, is_switch: bool) -> int:
     left = length + -length % _ALIGNMENT
     while left > (room := -end % _PAGE_BYTES):
         left -= room
-        end += room
-        end += _PAGE_HEADER_BYTES if end % SEGMENT_BYTES else _SEGMENT_HEADER_BYTES
+        end = _skip_header(end + room)
     end += left
     return end + -end % SEGMENT_BYTES if is_switch else end
 
 
 def has_torn_record(end: Position) -> bool:
-    """Check whether a WAL record begins at ``end`` of which the files have all bytes up to the end of its segment.
+    """Check whether an incomplete WAL record begins at ``end``, fills its segment, and continues in the next one.
 
     ``end`` is the end of the last whole record. A primary flushes each segment as soon as it is full, so a standby
     can have such a record if its primary was lost just then, or had no room for the next segment.
     """
-    start = _find_record_start(end.lsn)
+    start = _skip_header(end.lsn)
     number, offset = divmod(start, SEGMENT_BYTES)
     boundary = (number + 1) * SEGMENT_BYTES
     try:
@@ -210,18 +209,18 @@ def has_torn_record(end: Position) -> bool:
 
 def erase_torn_record(end: Position) -> None:
     """Set the length of the incomplete WAL record at ``end`` to zero, so that PostgreSQL finds no record there."""
-    number, offset = divmod(_find_record_start(end.lsn), SEGMENT_BYTES)
+    number, offset = divmod(_skip_header(end.lsn), SEGMENT_BYTES)
     segment = get_segment(end.timeline, number)
     with segment.open("r+b") as file:
         os.pwrite(file.fileno(), bytes(_LENGTH_BYTES), offset)
     sync(segment)
 
 
-def _find_record_start(end: int) -> int:
-    """Return the LSN of the next WAL record from ``end`` on, which is after the header if a page begins there."""
-    if end % _PAGE_BYTES:
-        return end
-    return end + (_PAGE_HEADER_BYTES if end % SEGMENT_BYTES else _SEGMENT_HEADER_BYTES)
+def _skip_header(lsn: int) -> int:
+    """Return the LSN after the header of the page if a WAL page begins at ``lsn``, and otherwise ``lsn`` itself."""
+    if lsn % _PAGE_BYTES:
+        return lsn
+    return lsn + (_PAGE_HEADER_BYTES if lsn % SEGMENT_BYTES else _SEGMENT_HEADER_BYTES)
 
 
 def has_record_after(position: Position, *options: str) -> bool:
