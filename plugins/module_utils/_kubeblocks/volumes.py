@@ -145,9 +145,9 @@ class Volumes:
     def ended(self, pod: str, uid: str) -> Iterator[None]:
         """End the member's Pod with this UID, and allow no successor until the block ends or calls ``replace``.
 
-        The Pod is deleted, and a finalizer keeps its name in use. The block begins when its containers have ended for
-        good, so nothing uses the member's volume during the block. Raises ApiError, and ModuleError if the Pod has been
-        deleted by somebody else, or has not ended after the option ``wait_timeout``.
+        The Pod is deleted, and a finalizer keeps its name in use. The block begins when Kubernetes reports that the
+        Pod has ended. Its containers can only still run then if somebody has forced the deletion. Raises ApiError, and
+        ModuleError if the Pod has been deleted by somebody else, or has not ended after the option ``wait_timeout``.
         """
         client = self.clients[self.database.get_context(pod)]
         path = get_pod_path(self.database, pod)

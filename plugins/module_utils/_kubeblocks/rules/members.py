@@ -249,10 +249,10 @@ def has_finalizer(metadata: Mapping[str, Any]) -> bool:
 
 
 def is_ended_by_playbook(metadata: Mapping[str, Any]) -> bool:
-    """Return whether a Pod is deleted and has ended for good, and the finalizer of a playbook keeps it from going.
+    """Return whether a Pod is deleted and counts as ended, and the finalizer of a playbook keeps it from going.
 
     A node sets the grace period of a Pod to 0 when it has ended all its containers. So does the API server for a Pod
-    that has no node.
+    that has no node, and for a forced deletion, after which the containers may still run.
     """
     return has_finalizer(metadata) and metadata.get("deletionGracePeriodSeconds") == 0
 
