@@ -80,6 +80,16 @@ def tear_record(primary: LocalCluster, replicas: Sequence[LocalCluster], segment
     return blocked
 
 
+def drop_rest_of_record(primary: LocalCluster, blocked: Sequence[Path]) -> None:
+    """Delete the files that ``tear_record`` has returned, and the rest of its record on the stopped primary.
+
+    The primary is then as after a crash in which it had not synced that rest.
+    """
+    unsynced = [path for path in primary.list_wal(24 * "?") if path.name >= blocked[0].name]
+    for path in (*blocked, *unsynced):
+        path.unlink()
+
+
 @pytest.mark.parametrize("segments", [1, 2], ids=["in the next segment", "after a whole segment"])
 def test_primary_is_lost_in_the_middle_of_a_record(database: LocalPostgreSQL, segments: int) -> None:
     """Check that writes go on if the WAL of both replicas ends with a segment, in the middle of a record.
@@ -104,9 +114,7 @@ def test_replica_with_a_torn_record_starts_slowly_after_the_election(database: L
         with frozen(late.member, "patroni", "guard"):  # after a clean shutdown, it needs all WAL up to that record
             late.run("pg_ctl", "stop", "--mode=fast", "-D", str(FILES))
             late.member.stop()
-        unsynced = [path for path in old.list_wal(24 * "?") if path.name >= blocked[0].name]
-        for path in (*blocked, *unsynced):
-            path.unlink()
+        drop_rest_of_record(old, blocked)
     new, _third = database.await_winner([old, other])
     new.query("SELECT pg_switch_wal()")
     count_panics = late.watch_log("PANIC")
@@ -114,6 +122,28 @@ def test_replica_with_a_torn_record_starts_slowly_after_the_election(database: L
         late.member.start()
     database.check_rows()
     assert count_panics() == 0
+
+
+@pytest.mark.quick
+def test_former_primary_wins_again_while_the_guard_of_a_replica_hangs(database: LocalPostgreSQL) -> None:
+    """Check that a replica does not follow a new timeline with the password that it got for an earlier one.
+
+    The replica has a torn record, so it would skip the first segment of that timeline, and still confirm its commits.
+    """
+    old, late, other = database.await_healthy()
+    blocked = tear_record(old, [late, other])
+    count_refusals, count_panics = late.watch_log("no password supplied"), late.watch_log("PANIC")
+    with frozen(late.member, "guard", "patroni"):
+        with frozen(other.member, "patroni"):  # so that it cannot take the leader key
+            with stopped(old.member):
+                drop_rest_of_record(old, blocked)
+            number = old.await_role("primary").number
+        old.query("SELECT pg_switch_wal()")
+        database.await_writes(old)
+        wait_until(lambda: count_refusals() or count_panics(), "its attempt to stream the new timeline")
+        assert count_panics() == 0 and not late.list_wal(f"{number:08X}{16 * '?'}")
+    database.await_healthy(RETURN_SECONDS)
+    database.check_rows()
 
 
 @contextmanager

@@ -34,7 +34,7 @@ DEFECTS = {
     # A member that has voted goes on confirming the commits of the old primary.
     "vote-keeps-stream": [
         Change("files.py", "    STREAM_PASSWORD.unlink(missing_ok=True)\n", ""),
-        Change("election/member.py", "        STREAM_PASSWORD.unlink(missing_ok=True)\n", ""),
+        Change("election/member.py", "STREAM_PASSWORD.unlink(missing_ok=True)", "pass"),
     ],
     # Patroni recovers a standby as a primary, which adds WAL that looks like the latest commits.
     "single-user": [Change("patroni/wrappers.py", 'if "--single" in arguments:', "if False:")],

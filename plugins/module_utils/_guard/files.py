@@ -9,7 +9,7 @@ import os
 import resource
 import shutil
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from pathlib import Path
 
 from .election.election import Vote
@@ -128,8 +128,13 @@ def allow_copies(primary: str) -> None:
     text = _make_line(primary, "replicator") + _make_line(primary, REWINDER)
     if not COPY_PASSWORD.exists() or COPY_PASSWORD.read_text() != text:
         write_file(COPY_PASSWORD, text)
-    if STREAM_PASSWORD.exists() and STREAM_PASSWORD.read_text() != _make_line(primary, "replicator"):
-        allow_streaming(primary)
+    line = _make_line(primary, "replicator")
+    # This writes in place, so that it cannot bring back a file that end_stream.py has just deleted.
+    with suppress(FileNotFoundError), STREAM_PASSWORD.open("r+") as file:
+        if file.read() != line:
+            file.seek(0)
+            file.write(line)
+            file.truncate()
 
 
 def allow_streaming(primary: str) -> None:

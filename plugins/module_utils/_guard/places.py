@@ -73,6 +73,8 @@ GUARD_SOCKET = TEMPORARY / "guard.socket"
 # Passwords for the primary that this member has voted for: of the WAL receiver, and of pg_basebackup and pg_rewind.
 STREAM_PASSWORD = TEMPORARY / "stream.pgpass"
 COPY_PASSWORD = TEMPORARY / "copy.pgpass"
+# A symbolic link to the history file of the first timeline for which STREAM_PASSWORD is not meant. See end_stream.py.
+NEXT_TIMELINE = TEMPORARY / "next-timeline"
 REWINDER, POOLER, EXPORTER = "rewinder", "pooler", "exporter"  # the roles of pg_rewind, PgBouncer and the exporter
 OUTSIDERS = ("postgres", POOLER, EXPORTER)  # the roles whose passwords no member gets
 POOL_USERS = TEMPORARY / "users.txt"

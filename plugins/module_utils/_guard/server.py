@@ -291,15 +291,6 @@ class Server:
         last_run, lsn = self._read
         return lsn if last_run == run else 0
 
-    def read_final_position(self) -> Position | None:
-        """End the WAL receiver of a standby, and then return where its WAL ends.
-
-        The caller must have deleted the password for streaming, so that a receiver that starts later finds none.
-        Returns None if the receiver does not end within a second, because time never makes a position final. Also
-        returns None if ``read_end_of_wal`` does.
-        """
-        return self.read_end_of_wal() if _end_receivers() else None
-
     def measure_progress(self) -> Progress:
         """Return for how long a primary has waited for its disk and its replicas, and if commits are confirmed.
 
@@ -409,7 +400,7 @@ def _open_in_place(path: str, _flags: int) -> int:
     return os.open(path, os.O_WRONLY | os.O_CREAT, 0o600)
 
 
-def _end_receivers() -> bool:
+def end_receivers() -> bool:
     """Send SIGTERM to the WAL receivers that exist now, and return whether all have ended within a second."""
     receivers = {*find_processes("walreceiver")}
     for pid in receivers:
@@ -429,7 +420,7 @@ def connect_at_once() -> None:
     This ends the present WAL receiver, and waits up to a second for that, but not for the new connection. A receiver
     that has started without the password would only fail after several round trips.
     """
-    _end_receivers()
+    end_receivers()
     for pid in find_processes("startup"):
         with suppress(ProcessLookupError):
             os.kill(pid, signal.SIGHUP)  # this ends its pause between two attempts

@@ -34,7 +34,7 @@ from typing import NamedTuple
 from .backup.archive import SEGMENT_BYTES, get_number, is_replayed, parse_forks
 from .election.election import Position
 from .files import sync, write_file
-from .places import FILES
+from .places import FILES, NEXT_TIMELINE
 
 _WAL = FILES / "pg_wal"
 _SEGMENTS, _HISTORIES = 24 * "[0-9A-F]", "????????.history"  # patterns for the names of files
@@ -349,6 +349,16 @@ def skip_timelines(number: int) -> None:
     for unused in range(2, number):
         if not _get_history(unused).exists():
             write_file(_get_history(unused), _PLACEHOLDER)
+
+
+def watch_for_timeline(number: int) -> bool:
+    """Point the link ``NEXT_TIMELINE`` to the history file of this timeline, and return whether that file is missing.
+
+    The link is gone for a moment, so the standby must have neither a password nor a WAL receiver.
+    """
+    NEXT_TIMELINE.unlink(missing_ok=True)
+    NEXT_TIMELINE.symlink_to(_get_history(number))
+    return not NEXT_TIMELINE.exists()
 
 
 def restore_partial_segments(forks: Sequence[Position]) -> None:

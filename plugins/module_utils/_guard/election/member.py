@@ -1,7 +1,7 @@
 # Private to this collection.
 """Carry out the rules of the election for this member.
 
-This is the only code that changes the member's vote, or its passwords for the primary.
+This is the only code that changes the member's vote, or gives it passwords for the primary.
 """
 
 from __future__ import annotations
@@ -22,6 +22,7 @@ from ..places import (
     DATA,
     DEFAULT_FAILOVER_SECONDS,
     LEAVING,
+    NEXT_TIMELINE,
     STREAM_PASSWORD,
     TEMPORARY,
     find_startup_segment,
@@ -154,8 +155,7 @@ class Member:
 
     def _read_final_position(self) -> Position | None:
         """Stop this standby from streaming, and return where its WAL ends, or None if that is not certain yet."""
-        STREAM_PASSWORD.unlink(missing_ok=True)
-        return self.server.read_final_position()
+        return self.server.read_end_of_wal() if _stop_streaming() else None
 
     def is_blocked(self) -> bool:
         """Check whether this standby has neither streamed nor replayed for over two seconds, despite a primary.
@@ -229,7 +229,8 @@ class Member:
         if own.role not in (*STANDBYS, STARTING) or (time.monotonic() < self._next_look and not may_help):
             return
         self._next_look = time.monotonic() + _LOOK_SECONDS
-        if not STREAM_PASSWORD.exists() and self._may_stream(own, primary):
+        is_allowed_now = not STREAM_PASSWORD.exists() and self._may_stream(own, primary)
+        if is_allowed_now and wal_files.watch_for_timeline(vote.number + 1):
             self._cast(vote._replace(is_new=False))
             files.allow_streaming(primary.name)
             server.connect_at_once()
@@ -243,12 +244,12 @@ class Member:
     def _may_stream(self, own: State, primary: State) -> bool:
         """Check whether this member's WAL is a part of the primary's history, so that the member may stream.
 
-        The check ends the WAL receiver of a standby, and the result is False while its final position is not certain. A
+        The check ends the member's WAL receiver, and the result is False while its final position is not certain. A
         standby that has heard of a timeline outside of that history is restarted, and gets False too. So is one that
         waits in the next segment for the rest of a record at which the primary's history leaves its timeline.
         """
         if own.role == STARTING:
-            return self._may_stream_while_starting(primary)
+            return _stop_streaming() and self._may_stream_while_starting(primary)
         position = self._read_final_position()
         if position is None or not election.is_on_history(position, primary):
             return False
@@ -437,6 +438,18 @@ class Member:
         else:
             server.promote(winner.run, winner.number)  # the guard may have been killed before it has asked
             self.server.end_readers()
+
+
+def _stop_streaming() -> bool:
+    """Delete the password for streaming, end the WAL receiver, and return whether it has ended within a second.
+
+    After False, the standby can still confirm commits, because time never makes a position final.
+    """
+    STREAM_PASSWORD.unlink(missing_ok=True)  # first, so that a receiver that starts later finds none
+    if not server.end_receivers():
+        return False
+    NEXT_TIMELINE.unlink(missing_ok=True)  # or end_stream.py would be run many times during a promotion
+    return True
 
 
 def _read_won() -> Candidate | None:

@@ -31,7 +31,7 @@ from ..._guard import (
     wal_files,
 )
 from ..._guard.backup import archive, backup_commands, recovery, schedule, stop_point, store, wal
-from ..._guard.election import candidacy, election, health, keys, member, peers, pre_stop, turns
+from ..._guard.election import candidacy, election, end_stream, health, keys, member, peers, pre_stop, turns
 from ..._guard.patroni import patches, patroni_api, start_patroni, start_patronictl, wrappers
 from ..._guard.pooler import cancel_relays, pooler
 
@@ -40,7 +40,7 @@ _OF_MEMBERS = (
     *(access, commands, daemon, files, launcher, locks, metrics, passwords, places, server, session, tls),
     *(report, volume, wal_files),
     *(archive, backup_commands, recovery, schedule, stop_point, store, wal),
-    *(candidacy, election, health, keys, member, peers, pre_stop, turns),
+    *(candidacy, election, end_stream, health, keys, member, peers, pre_stop, turns),
     *(patches, patroni_api, start_patroni, start_patronictl, wrappers),
 )
 _OF_POOLERS = (cancel_relays, election, files, passwords, places, pooler, tls)

@@ -13,6 +13,7 @@ from typing import Any
 
 from ..._guard.backup import recovery, wal
 from ..._guard.commands import make_hold_command
+from ..._guard.election import end_stream
 from ..._guard.places import (
     API_PORT,
     CA,
@@ -25,6 +26,7 @@ from ..._guard.places import (
     FAILOVER_SECONDS,
     GUARD_SOCKET,
     KEY,
+    NEXT_TIMELINE,
     PORT,
     STREAM_PASSWORD,
     TEMPORARY,
@@ -37,6 +39,8 @@ from .programs import WRAPPERS, make_command
 POSTGRESQL = "postgresql"  # name of the engine
 ETCD_PORT = 2379
 ARCHIVE_COMMAND = shlex.join(make_command(wal, "push", "%p"))
+# PostgreSQL takes the exit code 1 for a file that is not in the archive, and stops the standby after the code 255.
+_RESTORE_COMMAND = f"test ! -e {NEXT_TIMELINE} || {shlex.join(make_command(end_stream))} || exit 255; exit 1"
 # The parameters of a database with backups. Replicas archive too, because a lost primary may not have archived its
 # last WAL. The timeout leaves 15 s for the upload, so that a commit is in the store within a minute.
 ARCHIVING = {"archive_mode": "always", "archive_command": ARCHIVE_COMMAND, "archive_timeout": "45s"}
@@ -210,6 +214,7 @@ def make_configuration(version: int, pod: str) -> dict[str, Any]:
             "bin_dir": get_programs(version),
             "bin_name": WRAPPERS,
             "pgpass": str(STREAM_PASSWORD),  # without a password, Patroni only names it for the WAL receiver
+            "recovery_conf": {"restore_command": _RESTORE_COMMAND},
             "pre_promote": shlex.join(make_guard_request("POST", "promote")),
             "before_stop": shlex.join(make_hold_command(END_LOCK_WAITERS)),
             "use_unix_socket": True,
