@@ -124,7 +124,6 @@ def test_replica_with_a_torn_record_starts_slowly_after_the_election(database: L
     assert count_panics() == 0
 
 
-@pytest.mark.quick
 def test_former_primary_wins_again_while_the_guard_of_a_replica_hangs(database: LocalPostgreSQL) -> None:
     """Check that a replica does not follow a new timeline with the password that it got for an earlier one.
 
