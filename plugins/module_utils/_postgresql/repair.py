@@ -157,7 +157,9 @@ class Repair(MemberRoll):
             history.append(self.read())
         if self.reset_passwords():  # a wrong password may have been the cause
             return
-        for pod in self.members.by_pod:
+        # Check mode has not started these, and cannot know whether they need more than that.
+        unstarted = {start.pod for start in self.list_starts() if self.module.check_mode} - {*named}
+        for pod in sorted(self.members.by_pod.keys() - unstarted):
             cure, reason = choose_cure(pod, history, is_named=pod in named)
             earlier = self._chosen.get(pod)
             is_next = earlier is None or (earlier == NEW_POD and cure == NEW_COPY)
@@ -208,6 +210,8 @@ class Repair(MemberRoll):
         """
         self.use_reserves()
         if self.module.check_mode:
+            for start in self.list_starts():
+                self.announce(start.text)
             self._drop_lost_slots()
             self.choose_cures(named)
         else:

@@ -7,7 +7,8 @@ import time
 from collections.abc import Callable, Mapping
 from contextlib import suppress
 from dataclasses import replace
-from typing import Any
+from functools import partial
+from typing import Any, NamedTuple
 
 from .._kube.client import Client
 from .._kube.errors import ApiError, ModuleError
@@ -41,6 +42,14 @@ _REQUEST_PODS = "let the operator create the Pods and claims that are missing"
 _SUCCESSOR_SECONDS = 10.0
 _PRIMARY_SECONDS = 60.0
 _RELOAD_SECONDS = 8.0  # in which Patroni passes new parameters on by itself
+
+
+class Start(NamedTuple):
+    """Describe a step that starts a member which an earlier run has left stopped."""
+
+    pod: str
+    text: str
+    carry_out: Callable[[], object]
 
 
 class MemberRoll(Roll):
@@ -128,15 +137,10 @@ class MemberRoll(Roll):
 
         These corrections replace no Pod. They take the Lease, and are added to ``steps``.
         """
-        for pod, member in self.members.by_pod.items():
-            if member.report and member.report.is_held and member.uid:
-                self.lock()  # without the Lease, the run that has stopped the member could still be at work
-                release(self.get_client(pod), self.database.namespace, pod)
-                self.steps.append(f"start {pod}, which an earlier run has stopped")
-            if member.body and has_finalizer(member.body["metadata"]):
-                self.lock()
-                remove_finalizer(self.get_client(pod), member.body["metadata"])
-                self.steps.append(f"remove the finalizer that an earlier run has left on {pod}")
+        for start in self.list_starts():
+            self.lock()  # without the Lease, the run that has stopped the member could still be at work
+            start.carry_out()
+            self.steps.append(start.text)
         members = self.members.by_pod.values()
         has_smaller = any(is_smaller(each.claim, self.setup.storage) for each in members)
         is_missing = any(each.claim is None if each.body else has_smaller for each in members)
@@ -145,6 +149,18 @@ class MemberRoll(Roll):
             self.volumes.request_pods()
             if _REQUEST_PODS not in self.steps:
                 self.steps.append(_REQUEST_PODS)
+
+    def list_starts(self) -> list[Start]:
+        """Return the steps that start the members which an earlier run has left stopped. Nothing is changed here."""
+        starts = []
+        for pod, member in self.members.by_pod.items():
+            if member.report and member.report.is_held and member.uid:
+                action = partial(release, self.get_client(pod), self.database.namespace, pod)
+                starts.append(Start(pod, f"start {pod}, which an earlier run has stopped", action))
+            if member.body and has_finalizer(member.body["metadata"]):
+                action = partial(remove_finalizer, self.get_client(pod), member.body["metadata"])
+                starts.append(Start(pod, f"remove the finalizer that an earlier run has left on {pod}", action))
+        return starts
 
     def move_leader(self, member: RollMember) -> None:
         """Move the primary away from this member by a switchover.

@@ -107,8 +107,9 @@ def test_member_runs_again_if_a_killed_run_has_only_deleted_its_claim(lab: Lab) 
     hold(make_client(lab, context), NAMESPACE, pod)
     kubectl(lab, context, "delete", "-n", NAMESPACE, f"pvc/data-{pod}", "--wait=false")
     wait_until(lambda: "stopped by a playbook" in str(read_status(lab)["summary"]))
-    repaired = call_for(lab, "database_repair")
-    assert repaired["steps"] == [f"start {pod}, which an earlier run has stopped"], repaired
+    for check in (True, False):
+        repaired = call_for(lab, "database_repair", check=check)
+        assert repaired["steps"] == [f"start {pod}, which an earlier run has stopped"], repaired
     await_leader(lab)
     assert read_uids(lab, "persistentvolumeclaims") == claims
     with watching(lab):
@@ -127,8 +128,9 @@ def test_member_runs_again_if_a_killed_run_has_only_ended_its_pod(lab: Lab) -> N
     assert read_uids(lab) == pods
     summary = str(read_status(lab)["summary"])
     assert f"{pod}: stopped by a playbook. Run repair" in summary and "repair_new_volumes" not in summary
-    repaired = call_for(lab, "database_repair")
-    assert repaired["steps"] == [f"remove the finalizer that an earlier run has left on {pod}"], repaired
+    for check in (True, False):
+        repaired = call_for(lab, "database_repair", check=check)
+        assert repaired["steps"] == [f"remove the finalizer that an earlier run has left on {pod}"], repaired
     assert read_uids(lab, "persistentvolumeclaims") == claims and read_status(lab)["failures"] == []
 
 
@@ -164,6 +166,7 @@ def test_volume_is_kept_if_the_third_member_fails_while_the_pod_ends(lab: Lab) -
     def stop_third() -> None:
         hold(make_client(lab, third), NAMESPACE, MEMBERS[third])
         wait_until(lambda: query(lab, primary, "SELECT count(*) FROM pg_stat_replication") == "0")
+        wait_until(lambda: f"{MEMBERS[third]}: stopped by a playbook. Run repair" in str(read_status(lab)["summary"]))
 
     refused = replace_volume(lab, replaced, stop_third)
     assert "It may have the only copy of a commit" in refused["msg"], refused

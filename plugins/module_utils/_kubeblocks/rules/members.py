@@ -66,6 +66,7 @@ class MemberState(TypedDict):
     # The Report of a member of PostgreSQL. It can have secrets, so ``publish_sample`` leaves it out of results.
     report: NotRequired[object]
     is_unknown: NotRequired[bool]  # it runs, but has not said in time whether it works
+    is_held: NotRequired[bool]  # a playbook keeps its server from starting
     is_evicted: NotRequired[bool]  # its Pod is being deleted, and it still answers
 
 

@@ -274,6 +274,8 @@ def make_state(report: Report) -> MemberState:
     }
     if report.guard:
         state["heard"] = [*report.guard.heard]
+    if report.is_held:
+        state["is_held"] = True
     return state
 
 

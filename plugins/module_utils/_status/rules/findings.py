@@ -333,7 +333,8 @@ def _diagnose_member(status: DatabaseStatus, sample: MemberSample) -> Finding | 
     """Return a Finding that says what is wrong with one member and what to do, or None if it needs no action.
 
     A member needs an action if its state is unknown, if it is being evicted, if it is broken, or if its volume is full.
-    A member that answers without a quorum only counts as broken while the database can write.
+    A member that answers without a quorum only counts as broken while the database can write, or if a playbook has
+    left it stopped.
     """
     pod = sample["pod"]
     state = shorten(describe_member(sample))
@@ -343,7 +344,7 @@ def _diagnose_member(status: DatabaseStatus, sample: MemberSample) -> Finding | 
         return report("status.member_unknown", message=f"{pod}: its state is unknown ({state})", remediation=cure)
     if sample.get("is_evicted"):
         return report("status.member_evicted", message=f"{pod}: {EVICTED}")
-    is_broken = sample["error"] or (status.can_write and not sample["linearizable"])
+    is_broken = sample["error"] or sample.get("is_held") or (status.can_write and not sample["linearizable"])
     without_repair = status.database.series.lacks.get(REPAIR)
     if without_repair and is_broken:
         return report("status.member_broken", message=f"{pod}: {state}", remediation=without_repair)

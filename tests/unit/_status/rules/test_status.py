@@ -176,6 +176,12 @@ def test_member_that_has_started_alone_on_a_full_volume(number: int) -> None:
     )
 
 
+def test_member_that_a_playbook_has_left_stopped_is_named_without_a_quorum() -> None:
+    status, states = make([ALONE, DEAD, {**ALONE, "is_held": True, "role": "stopped by a playbook"}])
+    named = [line for line in summarize([status], states) if "e-etcd-" in line and "Run repair" in line]
+    assert named == [f"etcd/e: e-etcd-2: stopped by a playbook. Run repair -e kubeblocks_database={DATABASE.key}"]
+
+
 def test_unknown_stays_unknown() -> None:
     """Check that the overview shows None for connections and members about which nothing is known.
 
