@@ -129,7 +129,7 @@ def allow_copies(primary: str) -> None:
     if not COPY_PASSWORD.exists() or COPY_PASSWORD.read_text() != text:
         write_file(COPY_PASSWORD, text)
     line = _make_line(primary, "replicator")
-    # This writes in place, so that it cannot bring back a file that end_stream.py has just deleted.
+    # This writes in place, so that it cannot create the file again when end_stream.py has just deleted it.
     with suppress(FileNotFoundError), STREAM_PASSWORD.open("r+") as file:
         if file.read() != line:
             file.seek(0)

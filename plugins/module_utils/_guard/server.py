@@ -116,6 +116,13 @@ class _PrimaryRow(NamedTuple):
     is_writing: bool
 
 
+class _ProcessStatus(NamedTuple):
+    """Hold the ID of a process's parent, as postmaster.pid has it, and its processor time in clock ticks."""
+
+    parent: str
+    ticks: int
+
+
 class _Change:
     """Measure for how long a value has stayed the same, without the wall clock, which can jump."""
 
@@ -348,6 +355,10 @@ class Server:
             _logger.warning("dropping the slot %s, whose WAL is gone", slot)
             self._query("SELECT pg_drop_replication_slot(%s)", slot)
 
+    def switch_segment(self) -> None:
+        """Make a primary go on with its WAL in a new segment."""
+        self._query("SELECT pg_switch_wal()")
+
     def end_readers(self) -> None:
         """End all other sessions that are in a transaction on a standby, if its replay waits for any session.
 
@@ -369,7 +380,7 @@ class Server:
             with suppress(ServerError):
                 self._query(END_LOCK_WAITERS)
         with lock_starts():
-            if self.seen.run and read_run()[0] == self.seen.run:
+            if self._is_same_run():
                 if not (DATA / "standby.signal").exists():
                     write_file(DATA / "standby.signal", "")
                 _signal_postmaster(signal.SIGINT)
@@ -381,18 +392,27 @@ class Server:
         server has restarted since the observation.
         """
         with lock_starts():  # so that the next run does not read the record again
-            if self.seen.run and read_run()[0] == self.seen.run:
+            if self._is_same_run():
                 _signal_postmaster(signal.SIGINT)  # first: if the guard is killed now, it finds the record again
                 wal_files.erase_torn_record(end)
+
+    def _is_same_run(self) -> bool:
+        """Check whether the server that was last observed is still running."""
+        return bool(self.seen.run) and read_run()[0] == self.seen.run
 
 
 def _count_startup_ticks() -> int:
     """Return the processor time of the process that replays the WAL, in clock ticks, or 0 if there is none."""
     for pid in find_processes("startup"):
-        if status := read_process(pid, "stat"):
-            user, system = status.rpartition(")")[2].split()[11:13]
-            return int(user) + int(system)
+        if status := _read_status(pid):
+            return status.ticks
     return 0
+
+
+def _read_status(pid: int) -> _ProcessStatus | None:
+    """Return what ``/proc/PID/stat`` says about a process, or None if the process has ended."""
+    fields = read_process(pid, "stat").rpartition(")")[2].split()
+    return _ProcessStatus(parent=fields[1], ticks=int(fields[11]) + int(fields[12])) if fields else None
 
 
 def _open_in_place(path: str, _flags: int) -> int:
@@ -421,9 +441,12 @@ def connect_at_once() -> None:
     that has started without the password would only fail after several round trips.
     """
     end_receivers()
+    postmaster = read_pid_file()[:1]
     for pid in find_processes("startup"):
-        with suppress(ProcessLookupError):
-            os.kill(pid, signal.SIGHUP)  # this ends its pause between two attempts
+        # The shell of restore_command begins with the same title. If a signal ends that shell, the server stops.
+        if (status := _read_status(pid)) and status.parent in postmaster:
+            with suppress(ProcessLookupError):
+                os.kill(pid, signal.SIGHUP)  # this ends its pause between two attempts
 
 
 def promote(run: str, number: int) -> None:
