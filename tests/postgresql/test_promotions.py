@@ -16,9 +16,14 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._guard.bac
     get_number,
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._guard.election.election import WARM
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._guard.places import FILES
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._guard.places import (
+    FILES,
+    STREAM_PASSWORD,
+    TEMPORARY,
+)
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._guard.wal_files import format_lsn, get_segment
-from helpers.local_clients import begin_savepoints, make_checkpoints, make_wal_statement
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.patroni import tell_guard
+from helpers.local_clients import begin_savepoints, make_checkpoints, make_wal_statement, start_query
 from helpers.local_faults import (
     cut,
     cut_off,
@@ -29,9 +34,13 @@ from helpers.local_faults import (
     slow_link,
     stopped,
     without_power,
+    without_writers,
 )
 from helpers.local_postgresql import RETURN_SECONDS, LocalCluster, LocalPostgreSQL
 from helpers.waiting import wait_until
+from helpers.written_rows import NAMESPACE
+
+COUNT_UNCONFIRMED = "SELECT count(*) FROM pg_stat_activity WHERE wait_event = 'SyncRep' AND query LIKE 'CREATE TABLE%'"
 
 
 def test_primary_is_lost_while_the_replicas_fetch_its_first_segment(database: LocalPostgreSQL) -> None:
@@ -142,6 +151,44 @@ def test_former_primary_wins_again_while_the_guard_of_a_replica_hangs(database: 
         wait_until(lambda: count_refusals() or count_panics(), "its attempt to stream the new timeline")
         assert count_panics() == 0 and not late.list_wal(f"{number:08X}{16 * '?'}")
     database.await_healthy(RETURN_SECONDS)
+    database.check_rows()
+
+
+def test_replica_that_was_given_up_confirms_no_commit_with_its_old_wal(unstarted: LocalPostgreSQL) -> None:
+    """Check that a replica's old password and abandoned WAL confirm nothing when its former primary is elected again.
+
+    The replica is cut off while the third member goes on alone with less WAL, and the former primary is rewound.
+    """
+    database = unstarted
+    database.start()
+    old, ahead, last = clusters = database.await_healthy()
+    with without_writers(database), ExitStack() as away:
+        old.query("SELECT pg_switch_wal()")
+        make_checkpoints(clusters)
+        with cut([last.member], [old.member]):
+            old.query(make_wal_statement(12))
+            ahead.await_replay(old.query("SELECT pg_current_wal_flush_lsn()"))
+            away.enter_context(cut_off(database, ahead))
+            old.member.stop()
+        tell_guard(last, NAMESPACE, last.member.name, f"alone/{last.read_guard().number}/0")
+        last.await_role("primary")
+        old.member.start()
+        wait_until(lambda: old.is_serving() and not old.is_primary(), "the rewind", timeout=RETURN_SECONDS)
+        old.await_replay(last.query("SELECT pg_current_wal_flush_lsn()"))
+        with stopped(last.member):  # a crash, because a clean shutdown could begin a new segment
+            set_leader_key(old, old)
+        old.await_role("primary")
+        last.member.stop()
+        count_timelines = ahead.watch_log("fetching timeline history file")
+        with frozen(ahead.member, "guard", "patroni"):
+            start_query(old, "CREATE TABLE unconfirmed ()")
+            wait_until(lambda: old.query(COUNT_UNCONFIRMED) == "1")
+            away.close()
+            wait_until(count_timelines, "its connection with the old password")
+            wait_until(lambda: not ahead.run("find", str(TEMPORARY), "-name", STREAM_PASSWORD.name))
+            time.sleep(2)
+            assert old.query(COUNT_UNCONFIRMED) == "1"
+    last.member.start()
     database.check_rows()
 
 

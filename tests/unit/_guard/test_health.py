@@ -246,3 +246,23 @@ def test_replicas_need_the_file_of_the_last_timeline_in_a_segment(segment: int, 
 )
 def test_source_of_a_rewind(state: State, expected: bool) -> None:
     assert health.is_source(state) == expected
+
+
+@pytest.mark.parametrize(
+    ("history", "must_switch"),
+    [
+        ([(1, 0x3000100), (2, 0x3000200)], False),  # an election gives no WAL up that a third member has
+        ([(1, 0x3000100), (101, 0x3000200)], True),
+        ([(1, 0x3000000), (101, 0x3FFFFF8)], True),
+        ([(1, 0x3000100), (101, 0x4000000)], False),
+        ([(1, 0x3000100), (101, 0x3000200), (102, 0x3000300)], True),  # it has restarted before its switch
+        ([(1, 0x2000100), (101, 0x3000200), (102, 0x3000300)], False),
+    ],
+)
+def test_nobody_is_rewound_in_the_segment_in_which_a_member_went_on_alone(
+    history: list[tuple[int, int]], must_switch: bool
+) -> None:
+    *forks, position = (Position(*each) for each in history)
+    primary = State("m-0", Vote(position.timeline, "m-0"), PRIMARY, position, tuple(forks))
+    assert health.must_switch_segment(primary) == must_switch
+    assert health.is_source(primary) != must_switch

@@ -10,11 +10,13 @@ from __future__ import annotations
 
 from collections import deque
 from collections.abc import Sequence
+from itertools import pairwise
 from typing import NamedTuple
 
+from ..backup.archive import SEGMENT_BYTES
 from ..places import DEFAULT_FAILOVER_SECONDS, READ, WRITE
 from . import election
-from .election import EMPTY, STOPPED, Progress, State
+from .election import EMPTY, STOPPED, UNKNOWN_NUMBERS, Progress, State
 
 STALL_SECONDS = 10.0  # without progress, after which a primary is given up and does not count as writable
 # How long commits may stay unconfirmed before the proxies get no new connection to the primary. With the time that the
@@ -148,9 +150,25 @@ def is_writable(primary: State) -> bool:
 def is_source(state: State) -> bool:
     """Decide whether a member can be the source of a copy or a rewind, neither of which ends while its disk hangs.
 
-    The member must be the elected primary, and must have waited at most ten seconds for its disk.
+    The member must be the elected primary, must have waited at most ten seconds for its disk, and must have no need
+    to switch its WAL segment.
     """
-    return election.is_winner(state) and state.progress.stalled <= STALL_SECONDS
+    return election.is_winner(state) and state.progress.stalled <= STALL_SECONDS and not must_switch_segment(state)
+
+
+def must_switch_segment(primary: State) -> bool:
+    """Check whether a primary still writes in the WAL segment in which a member has gone on alone.
+
+    A replica that was away can have WAL past that point, and a password for a former primary. If that former primary
+    is rewound and elected again, the replica's first connection confirms all positions up to the end of its own WAL.
+    PostgreSQL only refuses that connection if the replica's WAL ends in a later segment than the old timeline. So no
+    member is rewound before the primary has left the segment.
+    """
+    return any(
+        later.timeline - fork.timeline >= UNKNOWN_NUMBERS
+        and fork.lsn // SEGMENT_BYTES == primary.position.lsn // SEGMENT_BYTES
+        for fork, later in pairwise((*primary.forks, primary.position))
+    )
 
 
 def is_missed(own: State, others: Sequence[State]) -> bool:

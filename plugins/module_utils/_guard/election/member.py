@@ -193,9 +193,9 @@ class Member:
         """Take the next step of a primary: step down, finish a new database, update its vote, or do repairs.
 
         The primary stops if it was not elected, or if one of ``others`` has a higher vote. A new database gets its
-        passwords for replication, and then the primary's vote. ``vote``, the present one, loses ``is_alone`` when
-        another member follows. Otherwise, every two seconds, this notes the oldest WAL, and repairs partial segments,
-        lost slots and the login of postgres.
+        passwords for replication, and then the primary's vote. After a member has gone on alone, the primary begins a
+        new WAL segment. ``vote``, the present one, loses ``is_alone`` when another member follows. Otherwise, every two
+        seconds, this notes the oldest WAL, and repairs partial segments, lost slots and the login of postgres.
         """
         if election.must_step_down(own, others):
             _logger.warning("stopping the primary of timeline %d: there is a newer vote", own.position.timeline)
@@ -205,6 +205,8 @@ class Member:
             # Until Patroni leads, it may still restart the server or give the data up.
             if first and patroni_api.is_leader() and self.server.prepare_database():
                 self._cast(first)
+        elif health.must_switch_segment(own):
+            self.server.switch_segment()
         elif vote.is_alone and any(each.number == vote.number for each in others):
             self._cast(vote._replace(is_alone=False))  # it is no longer the only one that knows the last vote
         elif time.monotonic() >= self._next_chore:
@@ -217,7 +219,7 @@ class Member:
         """Vote for the elected primary, and give PostgreSQL the passwords to copy and to stream when that is safe.
 
         ``vote`` is the vote for ``primary``, which is saved. Streaming is safe if this member's WAL is a part of the
-        primary's history. The password for copies is deleted while the primary's disk hangs, or while a rewind is put
+        primary's history. The password for copies is deleted while the primary is no source, or while a rewind is put
         off. On a standby that does not stream, sessions that hold up the replay are ended. With ``may_help``, a standby
         that is blocked is also restarted or copied again.
         """
@@ -304,6 +306,8 @@ class Member:
         elif self._blocked > _RESTART_SECONDS and may_stream and own.role != STARTING and not self._was_restarted:
             self._was_restarted = True
             self._restart("it does not stream")
+        elif self._blocked > _STUCK_SECONDS and not may_stream and server.is_set_to_follow(primary.name):
+            self._restart("Patroni only checks whether it needs a rewind when the primary changes, or at a start")
 
     def _is_too_far_behind(self, own: State, primary: State) -> bool:
         """Check whether the primary no longer has the WAL that this member needs, and it may be copied again now.
