@@ -40,7 +40,11 @@ POSTGRESQL = "postgresql"  # name of the engine
 ETCD_PORT = 2379
 ARCHIVE_COMMAND = shlex.join(make_command(wal, "push", "%p"))
 # PostgreSQL takes the exit code 1 for a file that is not in the archive, and stops the standby after the code 255.
-_RESTORE_COMMAND = f"test ! -e {NEXT_TIMELINE} || {shlex.join(make_command(end_stream))} || exit 255; exit 1"
+# The trap also works if the shell cannot start a process, after which it would exit with 2.
+_RESTORE_COMMAND = (
+    f'test -e {NEXT_TIMELINE} || exit 1; trap "exit 255" EXIT; '
+    f"{shlex.join(make_command(end_stream))} && trap - EXIT; exit 1"
+)
 # The parameters of a database with backups. Replicas archive too, because a lost primary may not have archived its
 # last WAL. The timeout leaves 15 s for the upload, so that a commit is in the store within a minute.
 ARCHIVING = {"archive_mode": "always", "archive_command": ARCHIVE_COMMAND, "archive_timeout": "45s"}
