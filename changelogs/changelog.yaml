@@ -11,7 +11,7 @@ releases:
           PgBouncer.
         - A replica whose WAL ends in the middle of a record, as after a full volume, follows a new primary after a
           restart. A replica with WAL that was given up confirms no commit, and is rewound, also if the same member is
-          the primary again.
+          the primary again. A member that lacks a WAL segment after its rewind is copied again.
         - A primary whose disk hangs is replaced too, and one that is only busy keeps its sessions. While commits are
           stuck, the proxies hold new connections back, so that no cancelled commit is reported as done.
         - A running PostgreSQL gets other parameters, resources, minor versions and larger volumes from ``site``.

@@ -256,7 +256,7 @@ class Server:
         """
         segment = find_startup_segment()
         # One segment can take long. The processor time shows progress within it, but also grows while waiting for WAL.
-        replay = (segment, _count_startup_ticks() if segment and wal_files.has_segment_after(segment) else 0)
+        replay = (segment, _count_startup_ticks() if segment and wal_files.has_segment_and_next(segment) else 0)
         if earlier.role not in STANDBYS and not self._is_whole_standby():
             return Observation(STARTING if status == "starting" else STOPPED, run, replay=replay)
         receivers = [*find_processes("walreceiver").values()]

@@ -147,9 +147,13 @@ def find_oldest_lsn(segments: Iterable[str], end: Position, forks: Sequence[Posi
     return oldest * SEGMENT_BYTES
 
 
-def has_segment_after(name: str) -> bool:
-    """Check whether the segment file that follows the named one exists on the same timeline, and has WAL."""
-    return _is_written(get_segment(int(name[:8], 16), get_number(name) + 1))
+def has_segment_and_next(name: str) -> bool:
+    """Check whether the named segment file, and the one that follows it on the same timeline, exist and have WAL.
+
+    A server then needs no primary to replay the named segment. The next one alone does not show that, because a rewind
+    can copy it from a primary that never had the named one.
+    """
+    return _is_written(_WAL / name) and _is_written(get_segment(int(name[:8], 16), get_number(name) + 1))
 
 
 def find_end(control: Control, known: int = 0) -> Position:

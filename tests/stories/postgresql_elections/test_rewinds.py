@@ -27,8 +27,11 @@ from helpers.local_faults import (
     hanging_disk,
     kill,
     lagging,
+    request_new_copy,
     restart,
+    set_leader_key,
     stopped,
+    without_writers,
 )
 from helpers.local_postgresql import RETURN_SECONDS, LocalCluster, LocalPostgreSQL
 from helpers.waiting import poll, wait_for, wait_until
@@ -269,3 +272,31 @@ def holding_rewinds(cluster: LocalCluster) -> Iterator[Callable[[], bool]]:
     path.write_text(original.replace("\n", '\ncase "$*" in *-D*) exec tail -f /dev/null;; esac\n', 1))
     yield lambda: bool(cluster.member.network.list_processes("tail"))
     path.write_text(original)
+
+
+def test_rewound_member_is_copied_if_the_primary_lacks_one_segment(database: LocalPostgreSQL) -> None:
+    """Check that a member is copied again if its rewind leaves it without the first segment of the new timeline.
+
+    The primary was itself copied just after that timeline began, so it only has the segments from the second on.
+    """
+    old, *others = clusters = database.await_healthy()
+    with without_writers(database):
+        make_checkpoints(clusters)
+        with cut_off(database, old):
+            old.query("SET synchronous_commit = local; SELECT pg_logical_emit_message(true, '', 'abandoned')")
+            old.query("CHECKPOINT")
+            old.member.stop()
+        (first,) = wait_for(lambda: [each for each in others if each.is_primary()])
+        (copied,) = (each for each in others if each is not first)
+        wait_until(copied.is_serving, "its stream from the new primary")
+        count_streams = copied.watch_log("started streaming WAL")
+        request_new_copy(copied)
+        wait_until(lambda: count_streams() and copied.is_serving(), "its stream after the copy")
+        copied.await_replay(first.query("SELECT pg_current_wal_flush_lsn()"))
+        with stopped(first.member):
+            set_leader_key(copied, copied)
+        copied.await_role("primary")
+    count_requests = old.watch_log("asking for a new copy")
+    old.member.start()
+    database.check_rows()
+    assert count_requests() == 1

@@ -63,3 +63,11 @@ def test_only_the_length_of_a_torn_record_is_erased() -> None:
     wal_files.erase_torn_record(position)
     assert not wal_files.has_torn_record(position)
     assert segment.read_bytes() == expected
+
+
+@pytest.mark.parametrize(("numbers", "expected"), [((5, 6), True), ((5,), False), ((6,), False)])
+def test_server_needs_a_segment_and_the_next_to_replay_by_itself(numbers: tuple[int, ...], expected: bool) -> None:
+    for number in numbers:
+        header = b"\xff" * 8 + (number * SEGMENT_BYTES).to_bytes(8, sys.byteorder)
+        wal_files.get_segment(2, number).write_bytes(header.ljust(SEGMENT_BYTES, b"\xff"))
+    assert wal_files.has_segment_and_next(wal_files.get_segment(2, 5).name) == expected

@@ -317,7 +317,7 @@ class Member:
         position = None
         if own.role != STARTING:
             position = self.server.read_end_of_wal()
-        elif (segment := find_startup_segment()) and not wal_files.has_segment_after(segment):
+        elif (segment := find_startup_segment()) and not wal_files.has_segment_and_next(segment):
             position = Position(0, SEGMENT_BYTES * get_number(segment))
         if position is None:
             return False
