@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import fcntl
+import itertools
 import math
 import os
 import re
@@ -15,7 +17,6 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field
 from pathlib import Path
-from queue import Queue
 from xml.etree import ElementTree
 
 from helpers.playbooks import ROOT
@@ -60,6 +61,24 @@ class Result:
     failures: list[str] = field(default_factory=list)
 
 
+@contextmanager
+def holding_range(folder: Path) -> Iterator[int]:
+    """Wait for a free address range, and yield its number, which stays reserved until the block ends.
+
+    The reservation is a lock on a file in ``folder``. So it also holds against a run in another checkout, whose lab
+    would otherwise replace the one that has this range.
+    """
+    for number in itertools.cycle(RANGES):
+        with (folder / f"range-{number}.lock").open("w") as lock:
+            try:
+                fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
+            except BlockingIOError:
+                time.sleep(0.1)
+                continue
+            yield number
+            return
+
+
 class Run:
     """Run stages, and collect their ``results`` and the names of the stages that were ``left_out``.
 
@@ -90,16 +109,10 @@ class Run:
         Each stage gets an address range of its own for its lab. The background stages need none, and all begin at once
         beside the others.
         """
-        free_ranges = Queue[int]()
-        for number in RANGES:
-            free_ranges.put(number)
 
         def run_with_range(stage: Stage) -> None:
-            number = free_ranges.get()
-            try:
+            with holding_range(self._reports.parent) as number:
                 self._run_stage(stage, number)
-            finally:
-                free_ranges.put(number)
 
         with self._showing_progress(), ThreadPoolExecutor(at_once) as pool, ThreadPoolExecutor() as background:
             futures = [

@@ -14,7 +14,7 @@ import pytest
 from helpers.playbooks import ROOT, TREE
 from stages import passes, suites
 from stages.passes import Pass
-from stages.running import Command, Run, Stage, describe_progress, summarize
+from stages.running import Command, Run, Stage, describe_progress, holding_range, summarize
 
 TESTS = """
 import pytest
@@ -154,3 +154,10 @@ def test_stories_fit_into_the_minutes_on_two_lanes(minutes: float, expected: str
     """
     known = {name: Pass(minutes=each) for name, each in zip("abcde", (20, 10, 10, 11, 5), strict=True)}
     assert passes.choose_stories([*known], known, "d", minutes, 2) == [*expected]
+
+
+def test_two_runs_get_different_address_ranges(tmp_path: Path) -> None:
+    with holding_range(tmp_path) as first, holding_range(tmp_path) as second:
+        assert first != second
+    with holding_range(tmp_path) as later:
+        assert later == first
