@@ -22,7 +22,9 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._guard.pla
     TEMPORARY,
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._guard.wal_files import format_lsn, get_segment
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.patroni import tell_guard
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.settings import (
+    make_guard_request,
+)
 from helpers.local_clients import begin_savepoints, make_checkpoints, make_wal_statement, start_query
 from helpers.local_faults import (
     cut,
@@ -38,7 +40,6 @@ from helpers.local_faults import (
 )
 from helpers.local_postgresql import RETURN_SECONDS, LocalCluster, LocalPostgreSQL
 from helpers.waiting import wait_until
-from helpers.written_rows import NAMESPACE
 
 COUNT_UNCONFIRMED = "SELECT count(*) FROM pg_stat_activity WHERE wait_event = 'SyncRep' AND query LIKE 'CREATE TABLE%'"
 
@@ -170,7 +171,7 @@ def test_replica_that_was_given_up_confirms_no_commit_with_its_old_wal(unstarted
             ahead.await_replay(old.query("SELECT pg_current_wal_flush_lsn()"))
             away.enter_context(cut_off(database, ahead))
             old.member.stop()
-        tell_guard(last, NAMESPACE, last.member.name, f"alone/{last.read_guard().number}/0")
+        last.run(*make_guard_request("POST", f"alone/{last.await_role('standby').number}/0"))
         last.await_role("primary")
         old.member.start()
         wait_until(lambda: old.is_serving() and not old.is_primary(), "the rewind", timeout=RETURN_SECONDS)
