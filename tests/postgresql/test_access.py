@@ -29,7 +29,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresq
 from helpers.local_changes import apply_parameters
 from helpers.local_faults import frozen
 from helpers.local_postgresql import LocalPostgreSQL
-from helpers.waiting import wait_until
+from helpers.waiting import poll, wait_until
 from helpers.written_rows import NAMESPACE
 
 CURL = ("curl", "-s", "--cacert", str(CA))
@@ -66,27 +66,29 @@ def test_settings_of_an_intruder_are_shown_and_removed(database: LocalPostgreSQL
         They show whether the replica lets strangers in, and whether it runs their programs.
         """
         return replica.query(
-            "SELECT count(*), current_setting('archive_cleanup_command'), current_setting('ssl_passphrase_command') "
+            "SELECT count(*), current_setting('ssl_passphrase_command'), current_setting('restore_command') "
             "FROM pg_hba_file_rules WHERE type = 'host' AND auth_method = 'trust'"
-        ).split("|")
+        ).split("|", maxsplit=2)
 
     replica = database.await_healthy()[1]
     database.await_started()
+    own_command = replica.query("SHOW restore_command")
+    assert "end_stream" in own_command
     planted = {
         "callbacks": {"on_role_change": "id"},
-        "recovery_conf": {"archive_cleanup_command": "id"},
+        "recovery_conf": {"restore_command": "id"},
         "pg_hba": ["host all all all trust"],
         "parameters": {"ssl_passphrase_command": "id"},
     }
     send(database.clients[replica.context], NAMESPACE, replica.member.name, "PATCH config", {"postgresql": planted})
-    wait_until(lambda: list_effects() == ["0", "id", "id"], "all but pg_hba are in effect")
+    wait_until(lambda: list_effects()[1] == "id", "the parameter is in effect")
+    # Patroni would write recovery_conf in its next cycle, a second after all other settings.
+    assert not poll(lambda: list_effects() != ["0", "id", own_command], timeout=3)
     findings = read_findings()
     assert "postgresql.callbacks, postgresql.pg_hba, postgresql.recovery_conf" in findings
     assert "other parameters" in findings
     apply_parameters(database, {})
-    assert (read_findings(), list_effects()[::2]) == ("", ["0", ""])
-    # Patroni writes recovery_conf in its next cycle, a second after all other settings.
-    wait_until(lambda: list_effects() == ["0", "", ""], "none is in effect")
+    assert (read_findings(), list_effects()) == ("", ["0", "", own_command])
 
 
 @pytest.mark.parametrize("planted", [{"ttl": "20"}, {"empty": None}, {"postgresql": {"parameters": None}}], ids=str)

@@ -121,7 +121,12 @@ INVALID_PARAMETERS: list[tuple[dict[Any, Any], str]] = [
         ({name: "a"}, "this collection or Patroni sets it")
         for name in ("include_dir", "data_directory", "primary_conninfo")
     ),
+    # For any parameter of recovery, Patroni would drop the restore_command that the election relies on.
     ({"recovery_min_apply_delay": "1h"}, "this collection or Patroni sets it"),
+    ({"archive_cleanup_command": "true"}, "this collection or Patroni sets it"),
+    ({"promote_trigger_file": "/tmp/promote"}, "this collection or Patroni sets it"),
+    ({"recovery_target_timeline": "latest"}, "this collection or Patroni sets it"),
+    ({"primary_slot_name": "one"}, "this collection or Patroni sets it"),
     ({"archive_command": "/bin/true\n"}, "line break"),
     ({"search_path": ["a", "b\rc"]}, "line break"),
     ({"default_transaction_isolation": "Serializable"}, "elect no primary"),
