@@ -13,6 +13,7 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, contextmanager
 from functools import partial
 from threading import Timer
+from typing import Any
 
 import pytest
 
@@ -148,6 +149,35 @@ def test_volume_is_kept_if_its_member_starts_after_the_checks(
         monkeypatch.setattr(Volumes, "ended", start_before_the_end)
         with pytest.raises(ModuleError, match="It may have the only copy of a commit"):
             replace_volume(database, replica)
+    database.check_rows()
+
+
+def test_volume_is_kept_if_its_pod_starts_for_the_first_time_after_the_checks(
+    database: LocalPostgreSQL, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """Check a member whose Pod still waits for its node when repair would read its WAL, and starts just afterwards.
+
+    Nothing has read that WAL, although it can be read now. There is no API server here, so the Pod is reported without
+    a container while the container is stopped.
+    """
+    replica = database.await_healthy()[1]
+    container = replica.member.containers[POSTGRESQL]
+    get, require_shared_history = LocalCluster.get, volumes._require_shared_history
+
+    def get_as_pending(cluster: LocalCluster, path: str, **options: bool) -> Any:
+        body = get(cluster, path, **options)
+        is_pending = path.endswith(f"/pods/{replica.member.name}") and not container.is_started
+        return {**body, "status": {"phase": "Pending"}} if is_pending else body
+
+    def start_afterwards(roll: MemberRoll, pod: str) -> None:
+        require_shared_history(roll, pod)
+        container.start()
+
+    container.stop()
+    monkeypatch.setattr(LocalCluster, "get", get_as_pending)
+    monkeypatch.setattr(volumes, "_require_shared_history", start_afterwards)
+    with pytest.raises(ModuleError, match="because its Pod has only just started"):
+        replace_volume(database, replica)
     database.check_rows()
 
 
