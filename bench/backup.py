@@ -5,8 +5,6 @@ The members run as plain processes. The benchmark needs 15 GB of disk.
 Run: make bench NAME=backup
 """
 
-from __future__ import annotations
-
 import shutil
 import statistics
 import subprocess

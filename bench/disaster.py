@@ -3,8 +3,6 @@
 Run: make bench NAME=disaster
 """
 
-from __future__ import annotations
-
 import secrets
 import tempfile
 import time

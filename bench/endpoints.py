@@ -3,8 +3,6 @@
 Run: make bench NAME=endpoints
 """
 
-from __future__ import annotations
-
 import subprocess
 import sys
 import time

@@ -7,8 +7,6 @@ the mark.
 Run: make bench NAME=failover
 """
 
-from __future__ import annotations
-
 import argparse
 import datetime
 import sys

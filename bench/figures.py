@@ -1,7 +1,5 @@
 """Format measurements with their date and machine, and warn if the machine is busy."""
 
-from __future__ import annotations
-
 import datetime
 import os
 import platform

@@ -6,8 +6,6 @@ so the time until the end of ``lab up`` is printed too.
 Run: make bench NAME=lab_up
 """
 
-from __future__ import annotations
-
 import re
 import sys
 import time

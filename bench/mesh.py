@@ -3,8 +3,6 @@
 Run: make bench NAME=mesh
 """
 
-from __future__ import annotations
-
 import sys
 import time
 

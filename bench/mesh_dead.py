@@ -5,8 +5,6 @@ There are three cases: the backends of the peer never expire, they expire after 
 Run: make bench NAME=mesh_dead
 """
 
-from __future__ import annotations
-
 import json
 import sys
 import time

@@ -3,8 +3,6 @@
 Run: make bench NAME=move
 """
 
-from __future__ import annotations
-
 import sys
 import tempfile
 import time

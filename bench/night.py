@@ -3,8 +3,6 @@
 Run: make bench NAME=night
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from figures import RUNS, format_median, machine, warn_if_busy

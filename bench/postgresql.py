@@ -3,8 +3,6 @@
 Run: make bench NAME=postgresql
 """
 
-from __future__ import annotations
-
 import os
 import secrets
 import statistics

@@ -3,8 +3,6 @@
 Run: make bench NAME=postgresql_changes
 """
 
-from __future__ import annotations
-
 import sys
 import time
 from collections.abc import Callable

@@ -6,8 +6,6 @@ API servers with a common etcd. They are compared with 3 of the same kind.
 Run: make bench NAME=preflight
 """
 
-from __future__ import annotations
-
 import shutil
 import statistics
 import subprocess

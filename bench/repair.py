@@ -5,8 +5,6 @@ The benchmark shows how long each playbook takes, and what the client notices. I
 Run: make bench NAME=repair
 """
 
-from __future__ import annotations
-
 import argparse
 import sys
 import tempfile

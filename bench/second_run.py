@@ -3,8 +3,6 @@
 Run: make bench NAME=second_run
 """
 
-from __future__ import annotations
-
 import json
 import os
 import re

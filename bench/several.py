@@ -6,8 +6,6 @@ with two things: with the lab when it had only one, and with runs that choose on
 Run: make bench NAME=several
 """
 
-from __future__ import annotations
-
 import json
 import os
 import statistics

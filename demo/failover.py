@@ -1,7 +1,5 @@
 """Cut off the cluster of the primary and the control plane, and show second by second which clients write."""
 
-from __future__ import annotations
-
 import math
 import sys
 import time

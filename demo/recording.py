@@ -3,8 +3,6 @@
 Run: make recording
 """
 
-from __future__ import annotations
-
 import subprocess
 import sys
 import time

@@ -1,7 +1,5 @@
 """Run the command ``lab`` as ``python -m lab``."""
 
-from __future__ import annotations
-
 import sys
 
 from lab.cli import main

@@ -1,7 +1,5 @@
 """Parse the arguments of the command ``lab``, and run its subcommands."""
 
-from __future__ import annotations
-
 import argparse
 import os
 import sys

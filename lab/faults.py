@@ -3,8 +3,6 @@
 Each fault is saved in ``faults.json`` before it is applied, so that ``heal`` finds it even after an interruption.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import re

@@ -1,7 +1,5 @@
 """Set the packet rules that cause the lab's network faults, in iptables chains of their own."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from lab.cluster.network import UPLINK, namespaces

@@ -1,7 +1,5 @@
 """Write the lab's kubeconfig with all contexts, and its Ansible inventory."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

@@ -3,8 +3,6 @@
 Both can be interrupted and repeated.
 """
 
-from __future__ import annotations
-
 import fcntl
 import shutil
 import sys

@@ -7,8 +7,6 @@ in a mesh. There are no policies, no health checks and no encryption.
 The lab runs this module as ``python -m lab.service_mirror NAME`` in a separate network namespace.
 """
 
-from __future__ import annotations
-
 import sys
 import time
 from collections.abc import Mapping

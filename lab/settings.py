@@ -1,7 +1,5 @@
 """Compute the names, addresses and folders of a lab from its name and its address range."""
 
-from __future__ import annotations
-
 import ipaddress
 import json
 import os

@@ -1,7 +1,5 @@
 """Read and print the state of a lab's clusters, processes and faults, as ``lab status`` does."""
 
-from __future__ import annotations
-
 import json
 import re
 import sys

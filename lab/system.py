@@ -1,7 +1,5 @@
 """Run programs, and check and provide what the lab needs of this machine: packages, cgroups and limits."""
 
-from __future__ import annotations
-
 import os
 import shutil
 import subprocess

@@ -1,7 +1,5 @@
 """Name the folders of the checkout and of the build, and copy the sources for the website and the archive."""
 
-from __future__ import annotations
-
 import shutil
 import subprocess
 from collections.abc import Iterable

@@ -3,8 +3,6 @@
 Run: make generate
 """
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from publish import guard, options, refusals, roles, variables

@@ -3,8 +3,6 @@
 Members and proxies get new Pods when their hash changes, so a diff of the committed hashes shows that in advance.
 """
 
-from __future__ import annotations
-
 import json
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.agreement import make_id

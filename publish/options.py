@@ -1,7 +1,5 @@
 """Format the documentation of the modules' options, from their specs."""
 
-from __future__ import annotations
-
 import importlib
 from typing import Any
 
@@ -16,8 +14,6 @@ from publish.files import ROOT, format_yaml
 
 _INTRODUCTION = '''# Private to this collection. Made by make generate from plugins/module_utils/_spec. Change that.
 """Document the options of the modules."""
-
-from __future__ import annotations
 
 
 class ModuleDocFragment:

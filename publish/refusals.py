@@ -1,7 +1,5 @@
 """Format the reference page of all findings, from their catalog."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._findings import catalog

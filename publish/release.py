@@ -3,8 +3,6 @@
 Run: make release [REPOSITORY=URL]
 """
 
-from __future__ import annotations
-
 import argparse
 import os
 import re

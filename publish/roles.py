@@ -1,7 +1,5 @@
 """Format the defaults and the argument specs of the roles, from the specs that declare their variables."""
 
-from __future__ import annotations
-
 import json
 import textwrap
 from collections.abc import Iterator

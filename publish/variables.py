@@ -1,7 +1,5 @@
 """Format the reference page with all variables, from their specs."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Mapping

@@ -3,8 +3,6 @@
 Run: make docs
 """
 
-from __future__ import annotations
-
 import re
 import shutil
 import subprocess

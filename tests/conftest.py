@@ -1,7 +1,5 @@
 """Provide the fixture that starts labs, and save the logs of failed tests."""
 
-from __future__ import annotations
-
 import os
 import re
 import shutil

@@ -3,8 +3,6 @@
 Usage: python tests/words.py
 """
 
-from __future__ import annotations
-
 import re
 import subprocess
 import sys

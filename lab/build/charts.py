@@ -1,7 +1,5 @@
 """Build MetalLB's Helm chart from the templates in ``lab/charts`` and the CRDs of its Go module."""
 
-from __future__ import annotations
-
 import shutil
 from pathlib import Path
 from typing import Any

@@ -1,7 +1,5 @@
 """Define Cilium's images, with its programs and with the BPF sources and tools that its agent needs."""
 
-from __future__ import annotations
-
 import json
 import shutil
 from pathlib import Path

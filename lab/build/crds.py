@@ -1,7 +1,5 @@
 """Collect CRDs from the Go modules whose programs the lab compiles."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any

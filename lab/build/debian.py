@@ -1,7 +1,5 @@
 """List the files of this machine's Debian packages that go into the lab's images."""
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Iterable

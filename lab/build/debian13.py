@@ -1,7 +1,5 @@
 """Provide programs of Debian 13 with their own libraries, where the versions in Debian 12 are too old."""
 
-from __future__ import annotations
-
 import re
 import shutil
 import tempfile

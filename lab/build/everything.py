@@ -1,7 +1,5 @@
 """Install and compile programs, create CRDs, charts and images, and unpack the images, for ``lab build``."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager

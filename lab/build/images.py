@@ -1,7 +1,5 @@
 """Define the container images of the lab and their files."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from lab.build import cilium, postgresql

@@ -1,7 +1,5 @@
 """Build KubeBlocks 0.9.0 and the etcd of its addon, for the labs that ask for this version."""
 
-from __future__ import annotations
-
 import shutil
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Provide the programs of each version of Kubernetes, from conda-forge or else by compiling them."""
 
-from __future__ import annotations
-
 import re
 from functools import cache
 from pathlib import Path

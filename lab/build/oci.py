@@ -1,7 +1,5 @@
 """Write container images as OCI archives, with Python's standard library only."""
 
-from __future__ import annotations
-
 import hashlib
 import io
 import json

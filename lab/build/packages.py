@@ -3,10 +3,7 @@
 The machine does not need conda for this.
 """
 
-from __future__ import annotations
-
 import asyncio
-import sys
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -19,8 +16,7 @@ from lab.settings import KUBERNETES, LabError
 # Minor version of Kubernetes → its newest release in conda-forge.
 KUBERNETES_RELEASES = {"1.30": "1.30.3", "1.31": "1.31.4", "1.32": "1.32.3", "1.33": "1.33.4", "1.34": "1.34.3"}
 _HELM_RELEASES = {3: "3.19.0", 4: "4.2.0"}
-# The collection kubernetes.core that is installed for Python 3.11 does not support Helm 4.
-HELM = 3 if sys.version_info < (3, 12) else 4
+HELM = 4  # the major version that the tests use
 _KUBECTL = f"kubernetes-client =={KUBERNETES_RELEASES[KUBERNETES]}"
 
 

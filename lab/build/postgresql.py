@@ -3,8 +3,6 @@
 The stand-ins have the paths, users and commands of the public images, as far as the collection uses them.
 """
 
-from __future__ import annotations
-
 import shutil
 import sys
 from functools import cache
@@ -82,7 +80,7 @@ def _list_files(folder: Path, target: str, *patterns: str) -> Files:
 @cache
 def _spilo(servers: tuple[Packages, ...] = SERVERS) -> Files:
     glibc = next(Path(path).parent for name, path in libraries(PYTHON.resolve()).items() if name.endswith("/libc.so.6"))
-    files = busybox() | python() | {"bin/bash": BASH, "usr/bin/psql": f"{servers[-1].prefix}/bin/psql"}
+    files: Files = busybox() | python() | {"bin/bash": BASH, "usr/bin/psql": f"{servers[-1].prefix}/bin/psql"}
     files |= with_libraries([Path("/usr/bin/curl"), *(glibc / name for name in _GLIBC)])
     files |= PGBOUNCER.list_files("usr/sbin/pgbouncer")
     files |= _list_files(_LOCALE, str(_LOCALE), "**/*") | _list_files(

@@ -1,7 +1,5 @@
 """Compile the Go programs of the lab, and define their modules, versions, build options and paths."""
 
-from __future__ import annotations
-
 import json
 import os
 import re

@@ -1,7 +1,5 @@
 """Keep finished builds in a cache, in which the name of each build contains a hash of its sources."""
 
-from __future__ import annotations
-
 import fcntl
 import hashlib
 import shutil

@@ -1,7 +1,5 @@
 """Unpack the lab's images once into a data folder of containerd, which is copied to each new node."""
 
-from __future__ import annotations
-
 import shutil
 import subprocess
 import tempfile

@@ -1,7 +1,5 @@
 """Send requests to the lab's API servers, with a client certificate, a short timeout and no cache."""
 
-from __future__ import annotations
-
 import json
 import re
 from typing import Any

@@ -3,8 +3,6 @@
 The name of a cgroup is its path below the root of a hierarchy, such as ``kubeblocks-lab/lab/k8s-1``.
 """
 
-from __future__ import annotations
-
 import os
 import signal
 import time

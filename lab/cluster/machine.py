@@ -1,7 +1,5 @@
 """Start, stop and check one node of the lab."""
 
-from __future__ import annotations
-
 import hashlib
 import time
 import uuid

@@ -1,7 +1,5 @@
 """Create and delete a lab's network: a bridge, a network namespace for each node, and routes to the Pods."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterable
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Create the keys and certificates of one cluster: those of its CA, its API server and its clients."""
 
-from __future__ import annotations
-
 import base64
 import datetime
 import ipaddress

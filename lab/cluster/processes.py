@@ -1,7 +1,5 @@
 """Define the command lines and configuration files of the processes that run on a node."""
 
-from __future__ import annotations
-
 import json
 import shlex
 from dataclasses import dataclass

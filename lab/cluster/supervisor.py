@@ -1,7 +1,5 @@
 """Control the supervisord of each node, which runs the node's processes and reports their states."""
 
-from __future__ import annotations
-
 import contextlib
 import os
 import shlex
@@ -86,7 +84,7 @@ class Supervisor:
         """
         try:
             records: Any = self._call().getAllProcessInfo()
-        except (OSError, xmlrpc.client.Error, EOFError):
+        except OSError, xmlrpc.client.Error, EOFError:
             return None
         return {record["name"]: record for record in records}
 

@@ -1,7 +1,5 @@
 """Provide the action plugin of the module ``cluster_role_replica``."""
 
-from __future__ import annotations
-
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.installation import RoleReplicaSpec
 from ansible_collections.kubeblocks.multicluster.plugins.modules.cluster_role_replica import run
 from ansible_collections.kubeblocks.multicluster.plugins.plugin_utils._action import InProcess

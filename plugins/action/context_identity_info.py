@@ -1,7 +1,5 @@
 """Provide the action plugin of the module ``context_identity_info``."""
 
-from __future__ import annotations
-
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.installation import IdentitySpec
 from ansible_collections.kubeblocks.multicluster.plugins.modules.context_identity_info import run
 from ansible_collections.kubeblocks.multicluster.plugins.plugin_utils._action import InProcess

@@ -1,7 +1,5 @@
 """Provide the action plugin of the module ``context_mark``."""
 
-from __future__ import annotations
-
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.failover import FailoverSpec
 from ansible_collections.kubeblocks.multicluster.plugins.modules.context_mark import run
 from ansible_collections.kubeblocks.multicluster.plugins.plugin_utils._action import InProcess

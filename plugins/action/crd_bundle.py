@@ -1,7 +1,5 @@
 """Provide the action plugin of the module ``crd_bundle``."""
 
-from __future__ import annotations
-
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.installation import CrdSpec
 from ansible_collections.kubeblocks.multicluster.plugins.modules.crd_bundle import run
 from ansible_collections.kubeblocks.multicluster.plugins.plugin_utils._action import InProcess

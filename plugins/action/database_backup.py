@@ -1,7 +1,5 @@
 """Provide the action plugin of the module ``database_backup``."""
 
-from __future__ import annotations
-
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.operations import BackupSpec
 from ansible_collections.kubeblocks.multicluster.plugins.modules.database_backup import run
 from ansible_collections.kubeblocks.multicluster.plugins.plugin_utils._action import InProcess

@@ -1,7 +1,5 @@
 """Provide the action plugin of the module ``database_endpoints``."""
 
-from __future__ import annotations
-
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.checks import EndpointsSpec
 from ansible_collections.kubeblocks.multicluster.plugins.modules.database_endpoints import run
 from ansible_collections.kubeblocks.multicluster.plugins.plugin_utils._action import InProcess

@@ -1,7 +1,5 @@
 """Provide the action plugin of the module ``etcd_certificates``."""
 
-from __future__ import annotations
-
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.etcd import CertificatesSpec
 from ansible_collections.kubeblocks.multicluster.plugins.modules.etcd_certificates import run
 from ansible_collections.kubeblocks.multicluster.plugins.plugin_utils._action import InProcess

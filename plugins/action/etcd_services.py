@@ -1,7 +1,5 @@
 """Provide the action plugin of the module ``etcd_services``."""
 
-from __future__ import annotations
-
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.etcd import ServicesSpec
 from ansible_collections.kubeblocks.multicluster.plugins.modules.etcd_services import run
 from ansible_collections.kubeblocks.multicluster.plugins.plugin_utils._action import InProcess

@@ -1,7 +1,5 @@
 """Provide the action plugin of the module ``helm_release_lock``."""
 
-from __future__ import annotations
-
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.installation import ReleaseLockSpec
 from ansible_collections.kubeblocks.multicluster.plugins.modules.helm_release_lock import run
 from ansible_collections.kubeblocks.multicluster.plugins.plugin_utils._action import InProcess

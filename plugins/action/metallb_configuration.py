@@ -1,7 +1,5 @@
 """Provide the action plugin of the module ``metallb_configuration``."""
 
-from __future__ import annotations
-
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.network import MetallbSpec
 from ansible_collections.kubeblocks.multicluster.plugins.modules.metallb_configuration import run
 from ansible_collections.kubeblocks.multicluster.plugins.plugin_utils._action import InProcess

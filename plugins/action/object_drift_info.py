@@ -1,7 +1,5 @@
 """Provide the action plugin of the module ``object_drift_info``."""
 
-from __future__ import annotations
-
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.installation import DriftSpec
 from ansible_collections.kubeblocks.multicluster.plugins.modules.object_drift_info import run
 from ansible_collections.kubeblocks.multicluster.plugins.plugin_utils._action import InProcess

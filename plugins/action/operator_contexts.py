@@ -1,7 +1,5 @@
 """Provide the action plugin of the module ``operator_contexts``."""
 
-from __future__ import annotations
-
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.installation import OperatorContextsSpec
 from ansible_collections.kubeblocks.multicluster.plugins.modules.operator_contexts import run
 from ansible_collections.kubeblocks.multicluster.plugins.plugin_utils._action import InProcess

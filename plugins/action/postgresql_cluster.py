@@ -1,7 +1,5 @@
 """Provide the action plugin of the module ``postgresql_cluster``."""
 
-from __future__ import annotations
-
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.postgresql import PostgresqlSpec
 from ansible_collections.kubeblocks.multicluster.plugins.modules.postgresql_cluster import run
 from ansible_collections.kubeblocks.multicluster.plugins.plugin_utils._action import ForEachDatabase

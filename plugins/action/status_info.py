@@ -1,7 +1,5 @@
 """Provide the action plugin of the module ``status_info``."""
 
-from __future__ import annotations
-
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.checks import StatusSpec
 from ansible_collections.kubeblocks.multicluster.plugins.modules.status_info import run
 from ansible_collections.kubeblocks.multicluster.plugins.plugin_utils._action import InProcess

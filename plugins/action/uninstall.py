@@ -1,7 +1,5 @@
 """Provide the action plugin of the module ``uninstall``."""
 
-from __future__ import annotations
-
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.operations import UninstallSpec
 from ansible_collections.kubeblocks.multicluster.plugins.modules.uninstall import run
 from ansible_collections.kubeblocks.multicluster.plugins.plugin_utils._action import InProcess

@@ -1,8 +1,6 @@
 # Private to this collection.
 """Document the attributes of the modules: check mode, diff mode and idempotence."""
 
-from __future__ import annotations
-
 
 class ModuleDocFragment:
     """Hold the documentation of check mode and idempotence, and of diff mode for modules that write or only read."""

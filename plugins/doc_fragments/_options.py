@@ -1,8 +1,6 @@
 # Private to this collection. Made by make generate from plugins/module_utils/_spec. Change that.
 """Document the options of the modules."""
 
-from __future__ import annotations
-
 
 class ModuleDocFragment:
     """Hold the options that all modules accept in DOCUMENTATION, and those of each module under its name."""

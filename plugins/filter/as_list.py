@@ -1,7 +1,5 @@
 """Provide the filter with which a role reads a list that a person may have written with commas."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Provide the filter that returns the repository for a Helm chart."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Provide the filter that returns the version of an installed Ansible collection."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from importlib import import_module

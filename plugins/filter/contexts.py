@@ -1,7 +1,5 @@
 """Provide the filter that makes the modules' option ``contexts`` from the inventory."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Provide the filters that make one list of the databases of the inventory, and choose from it."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any

@@ -1,7 +1,5 @@
 """Provide the filter that returns why a Helm task failed, without the secrets in its values."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from typing import Any
 

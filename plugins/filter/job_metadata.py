@@ -1,7 +1,5 @@
 """Provide the filter that returns the labels and annotations for the Pods of a Job."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Provide the filters that return what depends on the version of KubeBlocks."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

@@ -3,8 +3,6 @@
 The page is made by a filter because Ansible's own templates ignore Jinja's autoescape.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Provide the filter that finds misspelled variables, and values that cannot be read."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress

@@ -1,27 +1,24 @@
 # Private to this collection.
 """Describe the contexts of the inventory, translate their names for KubeBlocks, and make their clients."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
-from typing import Any, TypeVar
+from typing import Any
 
 from ._context_names import RECORD_CONFIG_MAP, choose_names, is_record_needed, make_aliases
 from ._kube.client import Client
 from ._kube.errors import ApiError, ModuleError, get_reason
 from ._kube.kubeconfig import get_default_kubeconfig, get_server_and_ca, make_client_config
 from ._kube.parallel import query_all
-from ._spec.option import SpecT, list_options
+from ._spec.option import Spec, list_options
 from ._spec.shared import ContextSpec, OneContextSpec, SharedSpec
 
-SharedT = TypeVar("SharedT", bound=SharedSpec)
 _CONTROL_TIMEOUT = 15.0  # seconds for one request, if nothing can be done without its answer
 
 
-def use_operator_names(spec: SharedT, warn: Callable[[str], None]) -> SharedT:
+def use_operator_names[SharedT: SharedSpec](spec: SharedT, warn: Callable[[str], None]) -> SharedT:
     """Return a module's options with each context under the name that it has in KubeBlocks.
 
     In the result, ``context`` is that name, and ``kubeconfig_context`` is the name in the kubeconfig, which only
@@ -42,7 +39,7 @@ def use_operator_names(spec: SharedT, warn: Callable[[str], None]) -> SharedT:
     return replace(_replace_aliases(spec, make_aliases(contexts)), **changes)
 
 
-def _replace_aliases(spec: SpecT, aliases: Mapping[str, str]) -> SpecT:
+def _replace_aliases[SpecT: Spec](spec: SpecT, aliases: Mapping[str, str]) -> SpecT:
     """Return the options with the contexts that people have named replaced by their names in KubeBlocks.
 
     Nested records are translated too, such as the databases of preflight. ``aliases`` maps each name that people may

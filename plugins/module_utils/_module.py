@@ -1,25 +1,18 @@
 # Private to this collection.
 """Define what a module's ``run()`` gets, whether it runs as a module or as an action plugin."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field, replace
-from typing import TYPE_CHECKING, Any, Generic, TypeVar, cast
+from typing import Any, Generic, TypeVar, cast
 
 from ._kube.client import Client
 from ._kube.kubeconfig import make_client_config
 from ._report import SECRETS, hide_secrets
-from ._spec.option import Spec, SpecT
+from ._spec.option import Spec
 from ._spec.shared import OneContextSpec, SharedSpec
 
-if TYPE_CHECKING:
-    import typing_extensions
-
-    # The default lets a function that only needs the shared options write ``Module``. Python itself has it from 3.13.
-    SpecT_co = typing_extensions.TypeVar("SpecT_co", bound=Spec, default=SharedSpec, covariant=True)
-else:
-    SpecT_co = TypeVar("SpecT_co", covariant=True)
+# A function that only needs the shared options is declared with ``Module``, and accepts a module with any of them.
+SpecT_co = TypeVar("SpecT_co", bound=Spec, default=SharedSpec, covariant=True)
 
 
 @dataclass
@@ -61,9 +54,9 @@ class Module(Generic[SpecT_co]):
             raise TypeError("this module has no context of its own")
         return Client(make_client_config(self.spec, max(self.spec.request_timeout, at_least)))
 
-    def with_spec(self, spec: SpecT) -> Module[SpecT]:
+    def with_spec[Other: Spec](self, spec: Other) -> Module[Other]:
         """Return a copy of this Module with the options ``spec``. It shares the output, warnings and verified UIDs."""
-        return replace(cast("Module[SpecT]", self), spec=spec)
+        return replace(cast("Module[Other]", self), spec=spec)
 
 
 def join_results(*steps: Mapping[str, Any]) -> dict[str, Any]:

@@ -1,8 +1,6 @@
 # Private to this collection.
 """Identify a run of a playbook by its process, and name the person who has started it."""
 
-from __future__ import annotations
-
 import datetime
 import getpass
 import os
@@ -140,7 +138,7 @@ def get_user() -> str:
     """Return the name of the user who runs this process, or a text such as ``user 1000`` if it has none."""
     try:
         return getpass.getuser()
-    except (OSError, KeyError):
+    except OSError, KeyError:
         return f"user {os.getuid()}"
 
 

@@ -1,8 +1,6 @@
 # Private to this collection.
 """Manage the Lease that only one run of a playbook can hold, and the Helm releases that it protects."""
 
-from __future__ import annotations
-
 import datetime
 import threading
 import time
@@ -107,7 +105,7 @@ class _HeldLease:
         if not self.successor and time.monotonic() >= self.unreachable_until:
             try:
                 run_limited(self.read, _CHECK_SECONDS)
-            except (ApiError, TimeoutError):
+            except ApiError, TimeoutError:
                 self.unreachable_until = time.monotonic() + _SKIP_SECONDS
         if self.successor:
             raise make_lost_lease_error(self.client, self.namespace, self.successor)

@@ -2,8 +2,6 @@
 # GNU General Public License v3.0+ (see https://www.gnu.org/licenses/gpl-3.0.txt)
 """Back up a database, check the backup, and delete old backups."""
 
-from __future__ import annotations
-
 DOCUMENTATION = r"""
 module: database_backup
 short_description: Back up a database
@@ -298,7 +296,7 @@ def _save(module: Module[BackupSpec], store: BackupStore, source: BackupSource, 
         store.add(path, backup.snapshot)
         complete = replace(backup, **facts, state=COMPLETE, restored=spec.restore_test)
         write_manifest(store, complete)
-    except (ApiError, ModuleError):
+    except ApiError, ModuleError:
         _delete(module, store, [backup])
         raise
     return complete

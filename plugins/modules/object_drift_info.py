@@ -2,8 +2,6 @@
 # GNU General Public License v3.0+ (see https://www.gnu.org/licenses/gpl-3.0.txt)
 """Compare the definitions of objects with the cluster, so that a run without changes applies nothing."""
 
-from __future__ import annotations
-
 DOCUMENTATION = r"""
 module: object_drift_info
 short_description: Compare objects with their definitions

@@ -1,7 +1,5 @@
 """Read which findings a person has accepted, from the two variables for that."""
 
-from __future__ import annotations
-
 from collections.abc import Container
 from typing import Any
 

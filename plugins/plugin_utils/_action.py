@@ -3,8 +3,6 @@
 That saves a new Python process for each task and host.
 """
 
-from __future__ import annotations
-
 import ctypes
 import signal
 from collections.abc import Container, Mapping

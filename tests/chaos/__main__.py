@@ -6,8 +6,6 @@ Both runs add their results to the same file ``rows.jsonl``.
 Run: make chaos
 """
 
-from __future__ import annotations
-
 import argparse
 import random
 import sys

@@ -3,8 +3,6 @@
 Each step raises AssertionError if its result is not the expected one.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress

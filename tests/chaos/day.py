@@ -1,7 +1,5 @@
 """Run one day of random steps while a client writes, and check the lab after each step."""
 
-from __future__ import annotations
-
 import subprocess
 import time
 from collections.abc import Callable

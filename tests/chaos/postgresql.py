@@ -1,7 +1,5 @@
 """Add the actions and checks that a day has if its lab has a PostgreSQL."""
 
-from __future__ import annotations
-
 from chaos.plan import CUT, DELETE_POD, DRAIN, FREEZE, State, Step
 from fault_matrix.kinds import INTACT
 from fault_matrix.rows import Row

@@ -3,8 +3,6 @@
 The functions are pure, except for ``update``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from pathlib import Path
 

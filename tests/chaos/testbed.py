@@ -1,7 +1,5 @@
 """Observe the etcd and the operator in the lab of a day, and compare them with the expected state."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable, Collection, Mapping
 from contextlib import suppress

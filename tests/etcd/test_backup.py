@@ -1,7 +1,5 @@
 """Test how the snapshot of a real etcd member is saved, checked, restored as a test, and copied."""
 
-from __future__ import annotations
-
 import hashlib
 import shutil
 import signal

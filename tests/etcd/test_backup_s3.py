@@ -1,7 +1,5 @@
 """Test how backups are saved, found and deleted in a real S3 store."""
 
-from __future__ import annotations
-
 import resource
 from collections.abc import Iterator
 from dataclasses import replace

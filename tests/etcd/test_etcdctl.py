@@ -1,7 +1,5 @@
 """Test how etcdctl and etcdutl are run in the Pod of a real member, with and without authentication."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any

@@ -3,8 +3,6 @@
 The change comes from the member, from its data plane or from a client. The members are real processes of etcd.
 """
 
-from __future__ import annotations
-
 import shlex
 from collections.abc import Iterator
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Test repairs of real etcds, whose members run on this machine as if in Pods of several clusters."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack
 from pathlib import Path

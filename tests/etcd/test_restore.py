@@ -1,7 +1,5 @@
 """Test backups and restores of real etcds, whose members run on this machine as if in several clusters."""
 
-from __future__ import annotations
-
 import json
 import shutil
 import time

@@ -1,7 +1,5 @@
 """Test who gets into an etcd with TLS, which ports its members open, and how they are probed."""
 
-from __future__ import annotations
-
 import subprocess
 from collections.abc import Iterator
 from pathlib import Path

@@ -6,8 +6,6 @@ A second run at the same time needs its own lab: set KUBEBLOCKS_LAB_RANGE. Both 
 Run: make fault-matrix
 """
 
-from __future__ import annotations
-
 import argparse
 import sys
 import time

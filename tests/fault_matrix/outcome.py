@@ -3,8 +3,6 @@
 The functions are pure.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from dataclasses import dataclass, field

@@ -3,8 +3,6 @@
 Each fault of a cluster hits the cluster of the primary.
 """
 
-from __future__ import annotations
-
 import json
 import time
 from pathlib import Path

@@ -3,8 +3,6 @@
 Each procedure adds its results to the row and the actions of its ``FaultRun``.
 """
 
-from __future__ import annotations
-
 import json
 import time
 from collections.abc import Callable

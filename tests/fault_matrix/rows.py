@@ -4,8 +4,6 @@ Each row names the commit that it was measured with. A change of the rules for v
 the affected faults in the same commit.
 """
 
-from __future__ import annotations
-
 import json
 import math
 from collections import Counter

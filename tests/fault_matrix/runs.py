@@ -1,7 +1,5 @@
 """Measure etcd's rows of the matrix: a whole fault with a writer, or only the verdicts during an outage."""
 
-from __future__ import annotations
-
 import datetime
 import os
 import platform

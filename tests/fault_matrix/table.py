@@ -3,8 +3,6 @@
 The functions are pure, except for ``update``.
 """
 
-from __future__ import annotations
-
 import statistics
 import textwrap
 from collections import Counter

@@ -4,8 +4,6 @@ The lab has four data planes, an etcd with five members, and the *canary*: an et
 whether the operator works.
 """
 
-from __future__ import annotations
-
 import json
 import shutil
 import subprocess

@@ -1,7 +1,5 @@
 """Provide the fixtures of the tests that use API servers: tests/integration and the story ``api``."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 from itertools import product

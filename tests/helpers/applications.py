@@ -1,7 +1,5 @@
 """Run applications in a namespace of their own, where they have nothing but their Secret."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterable, Sequence
 from pathlib import Path

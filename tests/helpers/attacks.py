@@ -1,7 +1,5 @@
 """Prepare the command and the input for the attacks of intruder.py."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 from typing import Any

@@ -1,7 +1,5 @@
 """Open a page in Debian's Chromium, and take screenshots of it."""
 
-from __future__ import annotations
-
 import base64
 from collections.abc import Iterator
 from contextlib import contextmanager

@@ -3,8 +3,6 @@
 As a program, this file searches the packets of one interface until its standard input ends.
 """
 
-from __future__ import annotations
-
 import json
 import select
 import socket

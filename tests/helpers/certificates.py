@@ -1,7 +1,5 @@
 """Read and change the certificates of the etcd and the PostgreSQL in a lab."""
 
-from __future__ import annotations
-
 import base64
 import json
 import re

@@ -1,7 +1,5 @@
 """Replace the module ``time``, so that a busy machine does not change the result of a test."""
 
-from __future__ import annotations
-
 import time
 
 

@@ -4,8 +4,6 @@ Like a kubelet, this module sets variables, users and volumes, and starts a cont
 probes, and sets no limits for processors or memory.
 """
 
-from __future__ import annotations
-
 import base64
 import json
 import os

@@ -1,7 +1,5 @@
 """Provide the steps of the stories in which one cluster is dead that has members of two etcds."""
 
-from __future__ import annotations
-
 import json
 import subprocess
 from typing import Any

@@ -1,7 +1,5 @@
 """Provide a volume that can hang and lose power: ext4 on a block device of its own."""
 
-from __future__ import annotations
-
 import fcntl
 import os
 import struct

@@ -1,7 +1,5 @@
 """Evict and end the Pods of a lab, as happens at night when nobody runs a playbook."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import contextmanager
 from http import HTTPStatus

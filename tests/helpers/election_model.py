@@ -10,8 +10,6 @@ Every decision is made by the functions that the guard uses. The model adds what
 - A primary can crash, and comes back as a standby. A member can lose its disk.
 """
 
-from __future__ import annotations
-
 import sys
 from collections import deque
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """Take each rule out of the election in turn, so that the model finds the commit that is lost then."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Any
 

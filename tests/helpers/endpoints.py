@@ -1,7 +1,5 @@
 """List sets of client endpoints with which the output formats are tested."""
 
-from __future__ import annotations
-
 from typing import Any
 
 Endpoint = dict[str, Any]

@@ -1,7 +1,5 @@
 """Provide clients of the etcd that the playbooks create: etcdctl, and a writer that notes each write."""
 
-from __future__ import annotations
-
 import base64
 import itertools
 import json

@@ -1,7 +1,5 @@
 """Run playbooks, and commands in the members of etcd, for the tests of repair, backup and restore."""
 
-from __future__ import annotations
-
 import json
 import time
 from typing import Any

@@ -1,7 +1,5 @@
 """Create etcds, run playbooks and read the operator's state for the tests of failover and failback."""
 
-from __future__ import annotations
-
 import json
 import re
 import subprocess

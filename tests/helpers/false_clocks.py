@@ -3,8 +3,6 @@
 The other programs of the member keep the real clock, because libfaketime breaks Python's ``sleep``.
 """
 
-from __future__ import annotations
-
 import shutil
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Measure the effects of a fault on one cluster, from the networks of several clusters and of the host."""
 
-from __future__ import annotations
-
 import subprocess
 import sys
 from dataclasses import dataclass

@@ -3,8 +3,6 @@
 These stories use the lab of the fault matrix.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Sequence
 from concurrent.futures import ThreadPoolExecutor, wait
 from pathlib import Path

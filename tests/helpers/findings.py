@@ -1,7 +1,5 @@
 """Compare findings, and make tests from tables of cases."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping, Sequence
 
 import pytest

@@ -5,8 +5,6 @@ knows the state of the lab. Then all fixtures end, and the next test gets a new 
 install.
 """
 
-from __future__ import annotations
-
 from collections.abc import Generator
 from functools import partial
 from typing import Any

@@ -1,7 +1,5 @@
 """Put objects into one data plane with which somebody could attack other clusters or get a password."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Sequence
 from pathlib import Path

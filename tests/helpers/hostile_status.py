@@ -1,7 +1,5 @@
 """Make a status with hostile text wherever a cluster or an inventory can put text."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._engines import ENGINES

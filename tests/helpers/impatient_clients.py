@@ -5,8 +5,6 @@ in PGPASSWORD. The program prints a line when all clients are connected, and beg
 then prints the key of each row that a driver has reported as written.
 """
 
-from __future__ import annotations
-
 import asyncio
 import os
 import sys

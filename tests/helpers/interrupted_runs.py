@@ -1,7 +1,5 @@
 """Interrupt the playbooks that repair an etcd after each kind of change that they make."""
 
-from __future__ import annotations
-
 import json
 import re
 import sys

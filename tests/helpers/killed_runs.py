@@ -1,7 +1,5 @@
 """Kill runs of ``site.yml`` after a task or while Helm waits, and check that the next run completes."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from helpers.etcd_repairs import check_write_and_read

@@ -1,7 +1,5 @@
 """Make objects of KubeBlocks for API servers without an operator: CRDs, Clusters, and objects of databases."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from contextlib import contextmanager
 from functools import cache, partial

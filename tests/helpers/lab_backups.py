@@ -3,8 +3,6 @@
 The store is on this machine, and outlives the clusters.
 """
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 from typing import Any

@@ -1,7 +1,5 @@
 """List the resources of this machine that a lab uses, to find those that the lab does not release."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from lab.cluster import network

@@ -1,7 +1,5 @@
 """Start, break and stop labs for tests."""
 
-from __future__ import annotations
-
 import json
 import os
 import shutil

@@ -1,7 +1,5 @@
 """Let the last member of a ``LocalPostgreSQL`` go on alone, as the playbook restore does."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from functools import partial

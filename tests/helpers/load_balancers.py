@@ -1,7 +1,5 @@
 """Run the playbooks with the load balancers of a real MetalLB, and read the results."""
 
-from __future__ import annotations
-
 import json
 import socket
 from collections.abc import Callable

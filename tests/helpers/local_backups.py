@@ -1,7 +1,5 @@
 """Back up a PostgreSQL of plain processes, and check what can be restored from its backups."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator, Sequence
 from contextlib import ExitStack, contextmanager

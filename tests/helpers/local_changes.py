@@ -1,7 +1,5 @@
 """Run the steps of site and repair on a PostgreSQL of plain processes."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import replace
 from typing import Any

@@ -1,7 +1,5 @@
 """Provide clients of a ``LocalPostgreSQL`` besides its writers, and check what happens to them."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

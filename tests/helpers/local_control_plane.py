@@ -3,8 +3,6 @@
 Other tests use real API servers.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterable
 from typing import Any

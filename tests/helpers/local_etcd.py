@@ -1,7 +1,5 @@
 """Run an etcd with several members on this machine, as child processes on loopback addresses."""
 
-from __future__ import annotations
-
 import json
 import os
 import socket

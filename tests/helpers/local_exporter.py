@@ -1,7 +1,5 @@
 """Check what somebody can do with the login of the exporter."""
 
-from __future__ import annotations
-
 from helpers.local_postgresql import LocalPostgreSQL
 from helpers.written_rows import NAMESPACE
 

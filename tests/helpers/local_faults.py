@@ -3,8 +3,6 @@
 The faults that last are context managers, and can overlap in any way.
 """
 
-from __future__ import annotations
-
 import errno
 import json
 import os
@@ -33,7 +31,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module im
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.patroni import hold
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.settings import get_programs
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.operations import BackupSpec, RestoreSpec
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.option import SpecT
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._spec.option import Spec
 from ansible_collections.kubeblocks.multicluster.plugins.modules import database_backup
 from helpers.containers import Pod
 from helpers.local_control_plane import CLUSTER_UID, NAMESPACE
@@ -499,7 +497,7 @@ def replace_etcd(etcd: LocalPods) -> None:
 
 
 @contextmanager
-def _make_backup_module(database: LocalPostgreSQL, spec: type[SpecT]) -> Iterator[Module[SpecT]]:
+def _make_backup_module[SpecT: Spec](database: LocalPostgreSQL, spec: type[SpecT]) -> Iterator[Module[SpecT]]:
     clients, etcd = {**database.etcd.clients, "control": database.control}, database.etcd.database
     options = {
         **{"namespace": etcd.namespace, "name": etcd.name, "component": "etcd", "operator_namespace": NAMESPACE},

@@ -4,8 +4,6 @@ Each member has a network of its own, a disk, and a container that starts the ad
 Kubernetes clients are replaced by objects that run commands in these networks. Everything else is real.
 """
 
-from __future__ import annotations
-
 import os
 import shutil
 import subprocess

@@ -4,8 +4,6 @@ Each cluster has a member, a member of the coordinator, a proxy and a writer. Th
 the collection creates. Each Pod has a network of its own.
 """
 
-from __future__ import annotations
-
 import base64
 import builtins
 import fcntl
@@ -18,7 +16,7 @@ from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass, field, replace
 from functools import cache
 from pathlib import Path
-from typing import Any, TypeVar
+from typing import Any
 
 import pytest
 
@@ -92,7 +90,6 @@ from helpers.written_rows import (
 from lab.build import postgresql, programs
 from lab.settings import cache_root
 
-T = TypeVar("T")
 # Writes must return in this time without a person. A test that waits longer could pass because its fault has ended.
 RETURN_SECONDS = 60
 
@@ -295,7 +292,7 @@ class LocalPostgreSQL:
         params: dict[str, Any] = {"name": "db", "etcd": etcd.database.key, "storage": "1Gi"}
         params |= {"image": postgresql.IMAGES[0].reference, "proxy_image": postgresql.IMAGES[1].reference}
         self.database = Database(NAMESPACE, "db", POSTGRESQL, [*etcd.clients], MEMBERS)
-        self.options = params | {"namespace": NAMESPACE, "backup": None} | options
+        self.options: dict[str, Any] = params | {"namespace": NAMESPACE, "backup": None} | options
         self.setup = make_setup(to_spec(PostgresqlSpec, self.options), self.control.cluster, self.database.placement)
         self.setup = replace(self.setup, restore=restore or {})
         if self.options["backup"]:
@@ -507,7 +504,9 @@ class LocalPostgreSQL:
             each.await_replay(lsn)
             check_written(rows, each.query(LIST_KEYS))
 
-    def call(self, function: Callable[[Module[Any]], T], spec: type[SharedSpec] = PostgresqlSpec, **params: Any) -> T:
+    def call[T](
+        self, function: Callable[[Module[Any]], T], spec: type[SharedSpec] = PostgresqlSpec, **params: Any
+    ) -> T:
         """Call a step of the collection with a ``Module`` that has these options of ``spec``, and return its result.
 
         During the call, the clients of the control plane and of the data planes are the local stand-ins.

@@ -1,7 +1,5 @@
 """Read the state of a real Cilium Cluster Mesh, and drop packets between its clusters."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager

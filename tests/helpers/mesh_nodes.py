@@ -1,7 +1,5 @@
 """Prepare clusters whose API servers have Nodes but no kubelet to be part of a mesh."""
 
-from __future__ import annotations
-
 import base64
 import json
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """Send requests from a Pod to a global Service with a backend in every cluster, and log the responses."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 from contextlib import contextmanager

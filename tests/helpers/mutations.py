@@ -1,7 +1,5 @@
 """Change the source of a module in memory, to find out whether a test notices."""
 
-from __future__ import annotations
-
 import importlib
 import sys
 from functools import cache
@@ -59,6 +57,6 @@ def _fails(tests: ModuleType, test: str, parameter: Any) -> bool:
     function = getattr(tests, test)
     try:
         function() if parameter is None else function(parameter)
-    except (AssertionError, ArithmeticError, LookupError):
+    except AssertionError, ArithmeticError, LookupError:
         return True
     return False

@@ -1,7 +1,5 @@
 """Stand in for a cloud whose load balancers have host names, as those of AWS do."""
 
-from __future__ import annotations
-
 import ipaddress
 import threading
 from collections.abc import Iterator

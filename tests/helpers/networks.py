@@ -3,8 +3,6 @@
 These networks have no connection to the network of this machine, so any number of tests can have their own.
 """
 
-from __future__ import annotations
-
 import subprocess
 from contextlib import suppress
 from pathlib import Path

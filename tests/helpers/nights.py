@@ -3,8 +3,6 @@
 As in a night, nobody runs a playbook meanwhile. Both the tests and the benchmark use these events.
 """
 
-from __future__ import annotations
-
 import random
 import re
 import time

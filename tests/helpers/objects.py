@@ -1,7 +1,5 @@
 """Create Kubernetes objects for the duration of a test."""
 
-from __future__ import annotations
-
 import base64
 import json
 import time

@@ -1,7 +1,5 @@
 """Run playbooks and modules, and read the audit logs of the API servers."""
 
-from __future__ import annotations
-
 import json
 import os
 import re

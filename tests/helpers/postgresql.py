@@ -1,7 +1,5 @@
 """Manage the PostgreSQL of a lab, and writers in each cluster that log every acknowledged row."""
 
-from __future__ import annotations
-
 import json
 import re
 import time
@@ -98,7 +96,7 @@ def apply_postgresql(lab: Lab, **changed: Any) -> dict[str, Any]:
     if key_file := options.pop("backup_key_file", ""):
         options["backup"] = {"s3": variables["backup_s3"], "key_file": key_file, "image": RCLONE_IMAGE.reference}
     images = {"image": IMAGES[0].reference, "proxy_image": IMAGES[1].reference}
-    return call_for(lab, "postgresql_cluster", **images | options | changed)
+    return call_for(lab, "postgresql_cluster", **{**images, **options, **changed})
 
 
 def read_status(lab: Lab, database: Mapping[str, str] = DATABASE) -> dict[str, Any]:

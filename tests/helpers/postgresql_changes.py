@@ -1,7 +1,5 @@
 """Change a PostgreSQL in a lab, and measure what its clients notice of the changes."""
 
-from __future__ import annotations
-
 import re
 import subprocess
 import time

@@ -1,7 +1,5 @@
 """Provide fixtures with a PostgreSQL whose programs run as plain processes."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import ExitStack
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Run the module preflight_info on a lab, and prepare the lab so that it has findings."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import ExitStack, contextmanager

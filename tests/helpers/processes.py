@@ -3,8 +3,6 @@
 Killing the process group is not enough, because the workers have sessions of their own.
 """
 
-from __future__ import annotations
-
 import os
 import signal
 from contextlib import suppress

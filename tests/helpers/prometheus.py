@@ -1,7 +1,5 @@
 """Run a real Prometheus in one cluster of a lab, with the files that site has written."""
 
-from __future__ import annotations
-
 import json
 import subprocess
 import tempfile

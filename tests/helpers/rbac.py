@@ -3,8 +3,6 @@
 To prepare a whole lab for this user, run: python -m helpers.rbac LAB KUBECONFIG
 """
 
-from __future__ import annotations
-
 import json
 import sys
 from collections.abc import Iterable

@@ -1,7 +1,5 @@
 """Run a real image registry with a password on this machine, for the nodes of a lab."""
 
-from __future__ import annotations
-
 import json
 import socket
 import subprocess

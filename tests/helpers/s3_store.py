@@ -1,7 +1,5 @@
 """Run a real S3 store with a private CA, whose objects are the files of a folder."""
 
-from __future__ import annotations
-
 import os
 import signal
 import subprocess

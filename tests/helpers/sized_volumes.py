@@ -1,7 +1,5 @@
 """Stand in for a storage driver whose volumes have a size, because each is a file system of its own."""
 
-from __future__ import annotations
-
 import threading
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress

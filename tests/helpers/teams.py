@@ -1,7 +1,5 @@
 """Provide the users shop and bank in a PostgreSQL of plain processes, and the attacks of a hostile user."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from functools import partial
 from pathlib import Path

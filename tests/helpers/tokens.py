@@ -4,8 +4,6 @@ These clusters have no nodes. So the script of the CronJob runs on this machine,
 with a clock that is 25 minutes ahead.
 """
 
-from __future__ import annotations
-
 import base64
 import json
 import os

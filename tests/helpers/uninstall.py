@@ -1,7 +1,5 @@
 """List all objects of a lab, to compare them before site and after uninstall."""
 
-from __future__ import annotations
-
 from collections.abc import Collection
 
 from helpers.etcd_repairs import succeed

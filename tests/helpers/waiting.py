@@ -1,22 +1,18 @@
 """Provide the one way in which tests wait."""
 
-from __future__ import annotations
-
 import itertools
 import random
 import time
 import warnings
 from collections.abc import Callable
-from typing import TypeVar
 
-T = TypeVar("T")
 TIMEOUT = 240.0  # seconds; enough for a busy machine, and less than the time limit of a test
 _SHORTEST_PAUSE, _LONGEST_PAUSE = 0.02, 1.0
 _RETRY_TIMEOUT, _RETRY_PAUSE = 600.0, 15.0  # seconds
 _SHOWN_CHARACTERS = 1000
 
 
-def poll(
+def poll[T](
     read: Callable[[], T], condition: Callable[[T], object] = bool, *, timeout: float = TIMEOUT, pause: float = 0
 ) -> T:
     """Call ``read`` until its value meets the condition or ``timeout`` seconds are over, and return that value.
@@ -35,7 +31,7 @@ def poll(
         time.sleep(pause or min(_LONGEST_PAUSE, max(_SHORTEST_PAUSE, (now - began) / 10, 2 * (now - asked))))
 
 
-def wait_for(
+def wait_for[T](
     read: Callable[[], T], condition: Callable[[T], object] = bool, *, timeout: float = TIMEOUT, pause: float = 0
 ) -> T:
     """Call ``read`` until its value meets the condition, and return that value.
@@ -63,7 +59,7 @@ def wait_until(condition: Callable[[], object], what: str = "", *, timeout: floa
     return time.monotonic() - began
 
 
-def retry(run: Callable[[], T], is_final: Callable[[T], object]) -> T:
+def retry[T](run: Callable[[], T], is_final: Callable[[T], object]) -> T:
     """Repeat a run that a busy machine can spoil, until ``is_final`` accepts its result.
 
     Returns the first final result, or the last result after ten minutes. The pauses have a random length, which grows,

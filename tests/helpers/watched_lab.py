@@ -1,7 +1,5 @@
 """Set up a lab with a PostgreSQL that Prometheus watches, and show the page of its status."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable, Iterator
 from contextlib import AbstractContextManager, contextmanager

@@ -1,7 +1,5 @@
 """Make writers that log every row that a PostgreSQL acknowledges, and check what their logs prove."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Collection, Sequence
 from itertools import combinations, pairwise, product

@@ -1,7 +1,5 @@
 """Test what the admission policy denies while a context is marked, on a real API server with KubeBlocks' CRDs."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Test an etcd with authentication, on real members of both versions, with and without a user and a quorum."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any

@@ -3,8 +3,6 @@
 tests/stories/api has more cases with ``site.yml``.
 """
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 from typing import Any

@@ -1,7 +1,5 @@
 """Test the Kubernetes client against a real API server."""
 
-from __future__ import annotations
-
 import pytest
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube import response

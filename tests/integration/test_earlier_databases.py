@@ -3,8 +3,6 @@
 Data planes can have copies of the Cluster, volumes, Services and Pods.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterator, Sequence

@@ -3,8 +3,6 @@
 The modules do this by themselves, without a separate task that checks the identity.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 from contextlib import ExitStack

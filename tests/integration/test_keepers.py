@@ -3,8 +3,6 @@
 No kubelet runs, so the tests give the Pods their states.
 """
 
-from __future__ import annotations
-
 import logging
 import re
 from collections.abc import Iterator

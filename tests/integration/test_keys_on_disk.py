@@ -3,8 +3,6 @@
 The lab's kubeconfig contains private keys, but OpenSSL reads them only from files.
 """
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Test the Lease of runs that change Helm releases, on a real API server."""
 
-from __future__ import annotations
-
 import json
 import subprocess
 from concurrent.futures import ThreadPoolExecutor

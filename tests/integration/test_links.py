@@ -1,7 +1,5 @@
 """Test links on real API servers, where the tests give the load balancers their addresses."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import ExitStack
 

@@ -1,7 +1,5 @@
 """Test the Secrets with the logins of applications, in namespaces that their teams control."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 from contextlib import ExitStack

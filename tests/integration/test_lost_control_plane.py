@@ -1,7 +1,5 @@
 """Test that data planes are only detached from a control plane if this is safe, and that it then has no access."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import ExitStack
 from typing import Any

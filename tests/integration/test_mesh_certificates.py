@@ -1,7 +1,5 @@
 """Test how the module ``mesh_certificates`` writes the CA of the mesh and its certificates to real API servers."""
 
-from __future__ import annotations
-
 import base64
 import json
 import re

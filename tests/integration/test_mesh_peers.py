@@ -1,7 +1,5 @@
 """Test that ``mesh_peers`` disconnects dead clusters and reconnects them when they return, on real API servers."""
 
-from __future__ import annotations
-
 import base64
 import json
 from collections.abc import Iterator

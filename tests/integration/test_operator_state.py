@@ -1,7 +1,5 @@
 """Test which contexts ``read_operator_state`` queries, on real API servers."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

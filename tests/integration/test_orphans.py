@@ -1,7 +1,5 @@
 """Test how orphans are found, adopted and deleted, on real API servers."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Iterator
 from contextlib import suppress

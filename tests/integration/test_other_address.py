@@ -1,7 +1,5 @@
 """Test two Ansible hosts that know a cluster by different addresses, on real API servers."""
 
-from __future__ import annotations
-
 import socket
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress

@@ -1,7 +1,5 @@
 """Test that Helm is only skipped for a release that it would not change."""
 
-from __future__ import annotations
-
 import shutil
 from pathlib import Path
 from typing import Any

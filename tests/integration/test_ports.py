@@ -1,7 +1,5 @@
 """Test the NetworkPolicy of an etcd and the record of its check, with API servers that run no Pods."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 from typing import Any

@@ -1,7 +1,5 @@
 """Test probe Pods in a namespace with strict rules for Pods, on a real API server with its controllers."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube import probe_pod

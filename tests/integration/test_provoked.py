@@ -4,8 +4,6 @@ These clusters have no kubelets, so the tests create the Node objects. Each case
 until its stack is closed, and returns options for preflight.
 """
 
-from __future__ import annotations
-
 import base64
 import datetime
 import json

@@ -3,8 +3,6 @@
 The lab has no cloud, so the test writes the addresses into the Services, as the controller of a cloud does.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack

@@ -1,7 +1,5 @@
 """Test with a real API server that calls which are read side by side write nothing, and read each thing once."""
 
-from __future__ import annotations
-
 import threading
 from collections.abc import Callable
 from typing import Any

@@ -4,8 +4,6 @@ The secrets are planted wherever users have them. The successful run also shows 
 and the kubeconfig work.
 """
 
-from __future__ import annotations
-
 import base64
 import json
 from collections.abc import Callable, Iterator

@@ -1,7 +1,5 @@
 """Test how stand-in Services are created, moved and deleted, on real API servers."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Test the stubs that KubeBlocks 0.9 needs, beside the real garbage collector of Kubernetes."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Test the CA and the certificates of a database, on real API servers without Pods."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 from contextlib import ExitStack

@@ -1,7 +1,5 @@
 """Test that the renewal of the operator's tokens shows none of them, and gives no other access."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress

@@ -1,7 +1,5 @@
 """Test ``uninstall`` after a loss: with databases that only the data planes know, and with a Pod on a lost node."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import ExitStack

@@ -1,7 +1,5 @@
 """Check who can send requests to Patroni and to the guard, and which passwords Patroni has."""
 
-from __future__ import annotations
-
 import base64
 import hmac
 import json

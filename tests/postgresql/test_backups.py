@@ -3,8 +3,6 @@
 The story postgresql_data has more tests of backups.
 """
 
-from __future__ import annotations
-
 import time
 from pathlib import Path
 

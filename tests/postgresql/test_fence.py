@@ -1,7 +1,5 @@
 """Check that the member of a replaced cluster is fenced, although it still runs and reaches the others."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import replace
 from typing import Any

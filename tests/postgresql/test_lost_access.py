@@ -1,7 +1,5 @@
 """Check that a user who has lost access keeps no session of any kind, in any member."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any

@@ -1,7 +1,5 @@
 """Check that writes go on and no acknowledged row is lost when the cluster of the primary is lost."""
 
-from __future__ import annotations
-
 import time
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack

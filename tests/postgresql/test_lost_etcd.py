@@ -1,7 +1,5 @@
 """Check that a PostgreSQL recovers without a person when its coordinator has lost its keys, or has old ones."""
 
-from __future__ import annotations
-
 import os
 import time
 from contextlib import ExitStack

@@ -1,7 +1,5 @@
 """Check that a PostgreSQL survives faults of single disks and processes."""
 
-from __future__ import annotations
-
 import json
 import time
 from contextlib import ExitStack

@@ -1,7 +1,5 @@
 """Check that applications cannot take the connections that other clients need."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
 from pathlib import Path

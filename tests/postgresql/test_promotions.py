@@ -1,7 +1,5 @@
 """Check that only an election makes a primary, and that the winner is promoted with all the WAL it won with."""
 
-from __future__ import annotations
-
 import fcntl
 import signal
 import time

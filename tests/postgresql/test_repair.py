@@ -4,8 +4,6 @@ The data of a member is only deleted when both other members have all of it. A m
 that.
 """
 
-from __future__ import annotations
-
 import re
 import time
 from collections.abc import Collection, Iterator

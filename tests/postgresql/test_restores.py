@@ -3,8 +3,6 @@
 The tests share one PostgreSQL, whose writers are stopped.
 """
 
-from __future__ import annotations
-
 import shutil
 import time
 from collections.abc import Iterator

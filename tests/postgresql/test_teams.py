@@ -4,8 +4,6 @@ A team is a user with its SQL databases. No team becomes a superuser or stops th
 edit of the inventory drops tables unless a person accepts that risk.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Sequence
 from functools import partial

@@ -1,7 +1,5 @@
 """Check what a stranger can see of a PostgreSQL on the network, and can get from its members."""
 
-from __future__ import annotations
-
 import base64
 import json
 from concurrent.futures import ThreadPoolExecutor

@@ -3,8 +3,6 @@
 As a kubelet does, the tests run the hook ``preStop`` and then stop the container.
 """
 
-from __future__ import annotations
-
 import time
 from concurrent.futures import ThreadPoolExecutor, wait
 from itertools import pairwise

@@ -3,8 +3,6 @@
 These faults lose commits if Patroni alone chooses the primary and the replicas that confirm its commits.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager

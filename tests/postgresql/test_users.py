@@ -1,7 +1,5 @@
 """Check how the users and SQL databases of the inventory are applied to real servers."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

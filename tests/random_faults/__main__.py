@@ -1,7 +1,5 @@
 """Break a PostgreSQL of plain processes at random, until it has had enough faults or has broken a promise."""
 
-from __future__ import annotations
-
 import argparse
 import secrets
 import shutil

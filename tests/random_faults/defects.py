@@ -1,7 +1,5 @@
 """Put known defects back into the programs of the members, to measure whether the search finds them."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Sequence
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Define the faults that the search chooses from, and the events that can set a fault off."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from contextlib import AbstractContextManager
 from enum import Enum, auto

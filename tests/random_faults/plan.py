@@ -3,16 +3,13 @@
 The functions are pure. The same seed gives the same rounds, but the members can react differently to them.
 """
 
-from __future__ import annotations
-
 import random
 from collections.abc import Iterator, Mapping, Sequence
-from typing import NamedTuple, TypeVar
+from typing import NamedTuple
 
 from random_faults import kinds
 from random_faults.kinds import KINDS, Harm
 
-T = TypeVar("T")
 Effect = Sequence[str]  # the names of the kinds of faults that have the same effect
 _ROUNDS_PER_MIXTURE = 4
 _FOR_GOOD = 0.0  # as the duration of a fault: until the round ends
@@ -121,7 +118,7 @@ def _draw_conditions(generator: random.Random, shares: dict[str, float]) -> Cond
     return Conditions(**{name: value for name, value in harsh._asdict().items() if generator.random() < shares[name]})
 
 
-def _deal(generator: random.Random, deck: Sequence[T]) -> Iterator[T]:
+def _deal[T](generator: random.Random, deck: Sequence[T]) -> Iterator[T]:
     """Yield all entries of the deck in a random order, again and again.
 
     Unlike with independent draws, no entry stays away for long.

@@ -1,7 +1,5 @@
 """Play one round of the search: set its conditions, and cause each of its faults at the planned moment."""
 
-from __future__ import annotations
-
 import re
 import threading
 import time
@@ -80,7 +78,7 @@ def _is_whole(cluster: LocalCluster) -> bool:
         return False
     try:
         return bool(re.search(r"Backup start location: +0/0\n", cluster.run("pg_controldata", str(DATA))))
-    except (AssertionError, ApiError):  # the member's container is restarting
+    except AssertionError, ApiError:  # the member's container is restarting
         return True
 
 
@@ -218,7 +216,7 @@ class Faults:
                 try:
                     if lasting := KINDS[fault.kind].cause(caused.target):
                         stack.enter_context(lasting)
-                except (AssertionError, ApiError, LabError):
+                except AssertionError, ApiError, LabError:
                     if fault.kind == RESTORE or KINDS[fault.kind].harm in (Harm.CONTAINER, Harm.EVERYTHING):
                         raise
                     self.caused.remove(caused)  # another fault has left nothing to do this to

@@ -1,7 +1,5 @@
 """Play rounds of faults on a PostgreSQL of plain processes, and check its promises during and after each."""
 
-from __future__ import annotations
-
 import re
 import threading
 import time

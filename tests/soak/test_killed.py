@@ -3,8 +3,6 @@
 This test is not part of CI. Run it with ``make soak``.
 """
 
-from __future__ import annotations
-
 import sys
 from concurrent.futures import ThreadPoolExecutor
 from queue import Queue

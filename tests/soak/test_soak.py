@@ -3,8 +3,6 @@
 These tests are not part of CI. Run them with ``make soak``.
 """
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor

@@ -1,7 +1,5 @@
 """Run the stages of make test, make ci or make longer, each to its end, and list all failures last."""
 
-from __future__ import annotations
-
 import argparse
 import json
 import math

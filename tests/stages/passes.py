@@ -1,7 +1,5 @@
 """Read and write the table that says when each story has last passed, and choose the stories to run."""
 
-from __future__ import annotations
-
 import re
 import subprocess
 from collections.abc import Collection, Mapping, Sequence

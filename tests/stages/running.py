@@ -1,7 +1,5 @@
 """Run stages side by side, show how far they are, and sum up their results."""
 
-from __future__ import annotations
-
 import fcntl
 import itertools
 import math

@@ -1,7 +1,5 @@
 """Define the stages of ``make test``, of ``make ci``, and of each story."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from helpers.playbooks import ROOT, TREE

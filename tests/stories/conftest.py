@@ -3,8 +3,6 @@
 Each folder here is one story, and most stories use one of these labs.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterator
 from pathlib import Path

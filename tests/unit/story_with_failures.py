@@ -3,8 +3,6 @@
 The lab of this story is only a number, and the fourth lab does not start.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from itertools import count
 

@@ -1,7 +1,5 @@
 """Test which options the modules take from the inventory."""
 
-from __future__ import annotations
-
 from importlib import import_module
 from types import SimpleNamespace
 from typing import Any

@@ -1,7 +1,5 @@
 """Test that files agree: roles and their argument specs, modules and actions, options and documentation."""
 
-from __future__ import annotations
-
 import importlib
 import inspect
 import re

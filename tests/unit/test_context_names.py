@@ -1,7 +1,5 @@
 """Test the names of contexts in KubeBlocks, which come from the inventory and never change once recorded."""
 
-from __future__ import annotations
-
 import itertools
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Test that the documents list all findings, and that their hyperlinks lead somewhere."""
 
-from __future__ import annotations
-
 import re
 import subprocess
 from pathlib import Path

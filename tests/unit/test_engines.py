@@ -1,7 +1,5 @@
 """Test which engine a Cluster has, and that no module changes a PostgreSQL of a later release."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from types import SimpleNamespace
 from typing import Any

@@ -1,7 +1,5 @@
 """Test the layers of the code: the imports between packages, and that rules do not use the API client."""
 
-from __future__ import annotations
-
 import ast
 from functools import cache
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Test the results of modules and actions, and how secrets are hidden in them."""
 
-from __future__ import annotations
-
 import base64
 from collections.abc import Callable
 from pathlib import Path

@@ -4,8 +4,6 @@ The changes are in the folder mutations. They quote the source, so a renamed var
 paid for rules that delete data (objects, volumes, data of members, backups) or choose a leader or survivor.
 """
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any
 

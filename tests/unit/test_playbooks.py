@@ -3,8 +3,6 @@
 The playbooks that are run here are refused or fail early, so they need no cluster.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import subprocess

@@ -1,7 +1,5 @@
 """Test the text of a finding, and how long errors are shortened for tables."""
 
-from __future__ import annotations
-
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._findings.finding import Finding, Severity
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._report import remember_secrets, shorten
 

@@ -1,7 +1,5 @@
 """Test the lock of Helm releases with real processes: IDs of runs, the Lease's holder, and interrupted releases."""
 
-from __future__ import annotations
-
 import base64
 import datetime
 import json

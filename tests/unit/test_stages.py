@@ -1,7 +1,5 @@
 """Test the runner of the tests: no test is left out, all failures are listed, and the oldest stories come first."""
 
-from __future__ import annotations
-
 import math
 import os
 import re

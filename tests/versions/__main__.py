@@ -6,8 +6,6 @@ Each combination runs ``site``, a second ``site``, ``failover`` and ``failback``
 Run: make versions
 """
 
-from __future__ import annotations
-
 import datetime
 import json
 import os

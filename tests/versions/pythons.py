@@ -1,7 +1,5 @@
 """Install a version of Python, and create a virtual environment with the packages for it."""
 
-from __future__ import annotations
-
 import re
 import shutil
 from dataclasses import dataclass

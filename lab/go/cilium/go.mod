@@ -1,6 +1,6 @@
 module kubeblocks.multicluster/lab/cilium
 
-go 1.26.6
+go 1.27.0
 
 // Cilium's own replacement: a module's replace lines do not reach those that import it.
 replace sigs.k8s.io/controller-tools => github.com/cilium/controller-tools v0.21.0-1

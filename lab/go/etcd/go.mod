@@ -1,6 +1,6 @@
 module kubeblocks.multicluster/lab/etcd
 
-go 1.25.0
+go 1.27.0
 
 tool (
 	go.etcd.io/etcd/etcdctl/v3

@@ -1,6 +1,6 @@
 module kubeblocks.multicluster/lab/kubeblocks
 
-go 1.25.0
+go 1.27.0
 
 tool (
 	github.com/apecloud/kubeblocks/cmd/dataprotection

@@ -1,6 +1,6 @@
 module kubeblocks.multicluster/lab/metallb
 
-go 1.26.3
+go 1.27.0
 
 tool (
 	go.universe.tf/metallb/controller

@@ -1,15 +1,15 @@
 module kubeblocks.multicluster/lab/node
 
-go 1.25.0
+go 1.27.0
 
 require (
-	github.com/mdlayher/netlink v1.8.0
-	golang.org/x/sys v0.35.0
+	github.com/mdlayher/netlink v1.11.2
+	golang.org/x/sys v0.51.0
 )
 
 require (
-	github.com/google/go-cmp v0.5.9 // indirect
-	github.com/mdlayher/socket v0.5.1 // indirect
-	golang.org/x/net v0.43.0 // indirect
-	golang.org/x/sync v0.3.0 // indirect
+	github.com/google/go-cmp v0.7.0 // indirect
+	github.com/mdlayher/socket v0.8.0 // indirect
+	golang.org/x/net v0.65.0 // indirect
+	golang.org/x/sync v0.25.0 // indirect
 )

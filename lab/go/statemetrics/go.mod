@@ -1,6 +1,6 @@
 module kubeblocks.multicluster/lab/statemetrics
 
-go 1.25.0
+go 1.27.0
 
 tool k8s.io/kube-state-metrics/v2
 

@@ -5,8 +5,6 @@ boto3 finds the credentials itself, in its environment variables, files or roles
 or results.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from pathlib import Path

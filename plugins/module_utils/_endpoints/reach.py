@@ -4,8 +4,6 @@
 The vantages are this host, the Pods of members, and probe Pods in clusters without a running member.
 """
 
-from __future__ import annotations
-
 import datetime
 import socket
 import ssl
@@ -192,7 +190,7 @@ def _describe_expiry(certificate: bytes) -> str:
     """Return ``, N days left`` for a certificate in DER format, or "" if the certificate cannot be read."""
     try:
         end = x509.load_der_x509_certificate(certificate).not_valid_after_utc
-    except (NameError, AttributeError, ValueError):
+    except NameError, AttributeError, ValueError:
         return ""
     return f", {(end - datetime.datetime.now(datetime.UTC)).days} days left"
 

@@ -1,8 +1,6 @@
 # Private to this collection.
 """Create or update the Cluster of an etcd, and the ConfigMap with its configuration."""
 
-from __future__ import annotations
-
 import secrets
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
@@ -118,7 +116,8 @@ def apply_cluster(
         desired["metadata"]["annotations"][NAME_ACCEPTED_ANNOTATION] = "true"
     changes = plan_changes([observed], [desired])
     settings = _plan_configuration(client, spec, observed, desired)
-    result = summarize_steps([*changes, *settings]) | {"cluster": {"namespace": spec.namespace, "name": spec.name}}
+    result = summarize_steps([*changes, *settings])
+    result["cluster"] = {"namespace": spec.namespace, "name": spec.name}
     if data_planes:  # first, so that no member ever runs without its stub and its NetworkPolicy
         database = parse_database(desired, "etcd")
         result = join_results(create_stubs(module, database), close_ports(module, database), result)

@@ -1,13 +1,11 @@
 # Private to this collection.
 """Close the ports of etcd's members that nobody needs, and check from another Pod that they are closed."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import partial
 from itertools import product
-from typing import Any, TypeVar
+from typing import Any
 
 from .._findings.finding import Finding, Severity, join_findings, select_blocking
 from .._kube.client import JSON_PATCH, Client
@@ -43,7 +41,6 @@ from .rules.services import PEER_PORT
 
 _SECONDS = 60.0
 _EFFECT_SECONDS = 20.0  # the time in which a network plugin learns of a new policy, or of a new Pod
-Answer = TypeVar("Answer")
 
 
 @dataclass(frozen=True)
@@ -101,7 +98,7 @@ def _select(clients: Mapping[str, Client], database: Database) -> dict[str, _Por
     return {context: _Ports(client, database) for context, client in clients.items() if database.members_in(context)}
 
 
-def _run_everywhere(
+def _run_everywhere[Answer](
     module: Module[EtcdSpec], database: Database, step: Callable[[Module[EtcdSpec], _Ports], Answer]
 ) -> list[Answer]:
     """Run a step at once in all clusters that have members and are not marked, and return a list of its results.

@@ -1,12 +1,9 @@
 # Private to this collection.
 """Check the members of a running etcd, and restart them one at a time."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass
 from functools import partial
-from typing import TypeVar
 
 from .._contexts import Contexts
 from .._kube.client import Client
@@ -126,10 +123,7 @@ class RunningEtcd:
             return [problem.reason]
 
 
-Etcd = TypeVar("Etcd", bound=RunningEtcd)
-
-
-def find_etcd(module: Module[DatabaseSpec], kind: type[Etcd]) -> tuple[Etcd | None, str]:
+def find_etcd[Etcd: RunningEtcd](module: Module[DatabaseSpec], kind: type[Etcd]) -> tuple[Etcd | None, str]:
     """Find the etcd that the module's options name, if its members may be restarted now.
 
     Returns an instance of ``kind`` and "". Returns None and the reason if the etcd does not exist yet, or has members

@@ -1,8 +1,6 @@
 # Private to this collection.
 """Make the entries of the record of marks: who marked a context, when and why, and what the context had."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from typing import Any
 

@@ -1,8 +1,6 @@
 # Private to this collection.
 """Find out what happened to members while their context was marked, and to their Clusters."""
 
-from __future__ import annotations
-
 from functools import partial
 from typing import Any
 

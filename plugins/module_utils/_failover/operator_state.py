@@ -1,8 +1,6 @@
 # Private to this collection.
 """Read the operator's Deployments, credentials and operations, and the records of contexts and marks."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, replace
@@ -191,7 +189,7 @@ def _get_kubeconfig_contexts(secret: Mapping[str, str]) -> list[str]:
     """
     try:
         return [entry["name"] for entry in json.loads(secret.get("kubeconfig") or "{}").get("contexts", [])]
-    except (ValueError, KeyError, TypeError, AttributeError):
+    except ValueError, KeyError, TypeError, AttributeError:
         return []  # check_mark reports the missing entries
 
 

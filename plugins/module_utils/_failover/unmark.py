@@ -4,8 +4,6 @@
 A run checks that the contexts have returned, handles orphans, updates the operator, and waits until all members vote.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import asdict, replace
 from typing import Any, NamedTuple
@@ -103,10 +101,8 @@ def unmark_contexts(module: Module[FailoverSpec]) -> dict[str, Any]:
         orphans = {name: _find_orphans(plan, name) for name in plan.to_unmark if name in reachable}
         new_tokens = create_new_tokens(plan)
         refusals = _check(plan, reachable, orphans, new_tokens)
-        result = _report(plan, refusals, orphans) | {
-            "changed": bool(stopped or set_aside or is_reconnected),
-            "stopped": stopped,
-        }
+        result = _report(plan, refusals, orphans)
+        result.update(changed=bool(stopped or set_aside or is_reconnected), stopped=stopped)
         _require_accepted(plan, refusals, result)
         result["changed"] |= store_new_tokens(plan, new_tokens)
         stand_ins = _plan_stand_ins(plan, reachable)

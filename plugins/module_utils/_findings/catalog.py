@@ -5,8 +5,6 @@
 at that page.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from enum import Enum, auto
 

@@ -4,8 +4,6 @@
 The vantages are this host, a Pod of the control plane, and the Pods of the members.
 """
 
-from __future__ import annotations
-
 import math
 import random
 import time
@@ -101,7 +99,7 @@ class HealthSampler:
         """
         try:
             return list_databases(self.clients[self.contexts.control])
-        except (ApiError, KeyError):
+        except ApiError, KeyError:
             return Databases([guess for each in self.spec.databases for guess in guess_databases(each).values()])
 
     def use_recorded_servers(self) -> None:

@@ -5,8 +5,6 @@ The records show which releases need no upgrade, without starting helm. In doubt
 Helm decides. A release whose last upgrade has failed or was killed is made ready for the next one.
 """
 
-from __future__ import annotations
-
 import base64
 import gzip
 import io
@@ -262,7 +260,7 @@ def list_outdated(client: Client, namespace: str, charts: Sequence[Mapping[str, 
             release = read_release(client, namespace, deployed[chart["release"]])
             has_values = (release.get("config") or {}) == chart["values"]
             return bool(has_values) and _is_same_chart(release["chart"], chart["ref"], chart["version"])
-        except (EOFError, LookupError, OSError, TypeError, ValueError, zlib.error):
+        except EOFError, LookupError, OSError, TypeError, ValueError, zlib.error:
             return False
 
     return [chart["release"] for chart in charts if not is_current(chart)]

@@ -4,8 +4,6 @@
 Private keys stay in Secrets and never appear in output.
 """
 
-from __future__ import annotations
-
 import datetime
 import ipaddress
 import re
@@ -38,7 +36,7 @@ def get_seconds_left(pem: bytes, choose: Callable[[Sequence[float]], float] = mi
     """
     try:
         ends = [certificate.not_valid_after_utc for certificate in x509.load_pem_x509_certificates(pem)]
-    except (NameError, AttributeError, ValueError):
+    except NameError, AttributeError, ValueError:
         return None
     now = datetime.datetime.now(datetime.UTC)
     return choose([(end - now).total_seconds() for end in ends])
@@ -124,7 +122,7 @@ def _find_key_problem(certificate: Any, key: bytes) -> str:
     """Return why a PEM key is not a usable private key of this certificate, or "" if it is."""
     try:
         private = serialization.load_pem_private_key(key, None)
-    except (ValueError, TypeError):
+    except ValueError, TypeError:
         return "it contains no readable private key"
     if not isinstance(private, (rsa.RSAPrivateKey, ec.EllipticCurvePrivateKey)):
         return "its key is neither RSA nor ECDSA"
@@ -169,7 +167,7 @@ def find_renewal_reason(
     try:
         certificate = x509.load_pem_x509_certificate(files["tls.crt"])
         key: Any = serialization.load_pem_private_key(files["tls.key"], None)
-    except (KeyError, ValueError, TypeError):
+    except KeyError, ValueError, TypeError:
         return "it is missing or cannot be read"
     reasons = {
         "another CA signed it": not is_signed_by(files["tls.crt"], ca_certificate),
@@ -191,7 +189,7 @@ def is_signed_by(certificate: bytes, ca_certificate: bytes, *, or_same_key: bool
         own, issuer = map(x509.load_pem_x509_certificate, (certificate, ca_certificate))
         if not (or_same_key and own.public_key() == issuer.public_key()):
             own.verify_directly_issued_by(issuer)
-    except (InvalidSignature, ValueError, TypeError):
+    except InvalidSignature, ValueError, TypeError:
         return False
     return True
 
@@ -318,7 +316,7 @@ def get_days_left(certificate: bytes) -> float | None:
     """
     try:
         return (x509.load_pem_x509_certificate(certificate).not_valid_after_utc - _now()).total_seconds() / 86400
-    except (NameError, ValueError):
+    except NameError, ValueError:
         return None
 
 
@@ -326,7 +324,7 @@ def get_fingerprint(certificate: bytes) -> str:
     """Return the SHA-256 of a PEM certificate in hexadecimal, or "" if the certificate cannot be parsed."""
     try:
         return x509.load_pem_x509_certificate(certificate).fingerprint(hashes.SHA256()).hex()
-    except (NameError, ValueError):
+    except NameError, ValueError:
         return ""
 
 

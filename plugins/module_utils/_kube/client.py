@@ -4,8 +4,6 @@
 The clients of different contexts share no state, and every request has a timeout.
 """
 
-from __future__ import annotations
-
 import copy
 import json
 import ssl

@@ -1,8 +1,6 @@
 # Private to this collection.
 """Request and inspect tokens of ServiceAccounts, and check the permissions and the expiry of credentials."""
 
-from __future__ import annotations
-
 import base64
 import binascii
 import json
@@ -22,7 +20,7 @@ def parse_token_claims(token: str) -> dict[str, Any]:
         payload = token.split(".")[1]
         claims = json.loads(base64.urlsafe_b64decode(payload + "=" * (-len(payload) % 4)))
         return claims if isinstance(claims, dict) else {}
-    except (IndexError, ValueError, binascii.Error):
+    except IndexError, ValueError, binascii.Error:
         return {}
 
 

@@ -4,8 +4,6 @@
 The output may be binary, and larger than the memory.
 """
 
-from __future__ import annotations
-
 import json
 import math
 import ssl
@@ -192,5 +190,5 @@ def parse_exit_code(status: str | bytes) -> tuple[int, str]:
         causes = (body.get("details") or {}).get("causes") or []
         codes = [int(cause["message"]) for cause in causes if cause.get("reason") == "ExitCode"]
         return (codes[0], "") if codes else (0, str(body.get("message") or "no reason given"))
-    except (ValueError, TypeError, AttributeError, KeyError, RecursionError):
+    except ValueError, TypeError, AttributeError, KeyError, RecursionError:
         return 0, "the API server does not say how the command ended"

@@ -5,8 +5,6 @@ The functions are pure, except that ``is_on_internet`` resolves DNS names. The s
 documentation of the clouds. The scope ``internal`` means an address in the user's own network.
 """
 
-from __future__ import annotations
-
 import ipaddress
 import re
 import socket
@@ -268,5 +266,5 @@ def _is_public_address(address: str) -> bool:
     """
     try:
         return any(ipaddress.ip_address(entry[4][0]).is_global for entry in socket.getaddrinfo(address, None))
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return False

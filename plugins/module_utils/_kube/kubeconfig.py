@@ -4,8 +4,6 @@
 Nothing is ever written back to a kubeconfig.
 """
 
-from __future__ import annotations
-
 import base64
 import copy
 import json

@@ -1,23 +1,18 @@
 # Private to this collection.
 """Query many contexts at once, so that a slow or dead context delays the others only until a deadline."""
 
-from __future__ import annotations
-
 import threading
 import time
 from collections.abc import Callable, Iterable, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextvars import copy_context
-from typing import TypeVar
 
 from .errors import ApiError, ModuleError
 
-Key = TypeVar("Key")
-Answer = TypeVar("Answer")
 _AT_ONCE = 6  # so many databases are read side by side
 
 
-def query_all(
+def query_all[Key, Answer](
     keys: Iterable[Key], query: Callable[[Key], Answer], deadline: float
 ) -> tuple[dict[Key, Answer], dict[Key, Exception]]:
     """Call ``query`` for every key, each in its own thread, and return the results and the errors by key.
@@ -55,7 +50,7 @@ def query_all(
     )
 
 
-def map_parallel(function: Callable[[Key], Answer], items: Sequence[Key]) -> list[Answer]:
+def map_parallel[Key, Answer](function: Callable[[Key], Answer], items: Sequence[Key]) -> list[Answer]:
     """Call a function for each item, in at most six threads, and return the results in the order of the items.
 
     There is no deadline, and an exception of the function is raised here. The threads do not belong to the caller's
@@ -67,7 +62,7 @@ def map_parallel(function: Callable[[Key], Answer], items: Sequence[Key]) -> lis
         return list(pool.map(function, items))
 
 
-def run_limited(call: Callable[[], Answer], seconds: float) -> Answer:
+def run_limited[Answer](call: Callable[[], Answer], seconds: float) -> Answer:
     """Call a function that may never return in a thread, and wait at most ``seconds`` for its result.
 
     Raises the exception of the function, or TimeoutError. After a timeout, the thread goes on as a daemon.
@@ -91,7 +86,9 @@ def run_limited(call: Callable[[], Answer], seconds: float) -> Answer:
     return answers[0]
 
 
-def query_with_retry(keys: Iterable[Key], query: Callable[[Key], Answer], deadline: float) -> dict[Key, Answer]:
+def query_with_retry[Key, Answer](
+    keys: Iterable[Key], query: Callable[[Key], Answer], deadline: float
+) -> dict[Key, Answer]:
     """Call ``query`` for every key in parallel, repeat the failed calls once, and return the results by key.
 
     A key that fails twice is left out. Each of the two rounds may take ``deadline`` seconds. The second round keeps a

@@ -4,8 +4,6 @@
 A response that is too large must not stop the run for the other clusters.
 """
 
-from __future__ import annotations
-
 import json
 import time
 from collections.abc import Callable, Mapping
@@ -40,7 +38,7 @@ class Response:
         """Return the JSON object in the body, an empty dictionary for an empty body, or None for anything else."""
         try:
             body = json.loads(self.data) if self.data else {}
-        except (ValueError, RecursionError):
+        except ValueError, RecursionError:
             return None
         return body if isinstance(body, dict) else None
 
@@ -95,7 +93,7 @@ def read_error_message(data: bytes, default: str | None) -> str:
     """
     try:
         return str(json.loads(data)["message"])
-    except (ValueError, KeyError, TypeError, RecursionError):
+    except ValueError, KeyError, TypeError, RecursionError:
         return default or "no reason given"
 
 

@@ -1,8 +1,6 @@
 # Private to this collection.
 """Parse and compare version numbers."""
 
-from __future__ import annotations
-
 import re
 
 

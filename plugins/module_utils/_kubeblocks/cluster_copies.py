@@ -4,8 +4,6 @@
 With these copies, a new control plane can manage the members if the present control plane is lost.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping
 from datetime import UTC, datetime
@@ -171,7 +169,7 @@ def read_copy(config_map: Mapping[str, Any]) -> dict[str, Any] | None:
         databases = [parse_database(manifest, component["name"]) for component in manifest["spec"]["componentSpecs"]]
         has_names = all(is_host(database.component) for database in databases)  # they become parts of URLs
         place = (config_map["metadata"]["namespace"], config_map["metadata"]["name"])
-    except (ValueError, LookupError, TypeError, AttributeError, RecursionError):
+    except ValueError, LookupError, TypeError, AttributeError, RecursionError:
         return None
     is_own = place == (manifest["metadata"]["namespace"], _get_name(manifest))
     return manifest if is_own and databases and has_names else None

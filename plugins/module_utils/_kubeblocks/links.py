@@ -4,8 +4,6 @@
 rules/links.py explains what a link is.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from itertools import product
 from typing import Any

@@ -1,8 +1,6 @@
 # Private to this collection.
 """Give a new cluster the ConfigMaps and Services of a database that the operator does not create there again."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

@@ -1,15 +1,13 @@
 # Private to this collection.
 """Read and update the Secret with the operator's kubeconfig and its token for each data plane."""
 
-from __future__ import annotations
-
 import base64
 import datetime
 import hashlib
 import json
 import time
 from collections.abc import Callable, Mapping, Sequence
-from typing import Any, TypeVar
+from typing import Any
 
 from .._contexts import Contexts
 from .._kube.client import Client
@@ -42,10 +40,9 @@ from .rules.operator import TOKEN_KEY, render_kubeconfig, token_key
 from .rules.tokens import RENEWAL
 
 _DEADLINE = 30.0
-_Result = TypeVar("_Result")
 
 
-def retry_conflicts(update: Callable[[], _Result]) -> _Result:
+def retry_conflicts[Result](update: Callable[[], Result]) -> Result:
     """Call ``update`` and return its result, with up to five attempts if it fails with a conflict (HTTP 409).
 
     The operator's Secret can change between a read and a write, for example because the CronJob renews a token. The
@@ -92,7 +89,7 @@ def _read_entry(values: Mapping[str, str], context: str) -> dict[str, str] | Non
         endpoint = {"server": cluster["server"], "ca": cluster["certificate-authority-data"]}
         if cluster.get("tls-server-name"):
             endpoint["tls_name"] = cluster["tls-server-name"]
-    except (ValueError, KeyError, TypeError, StopIteration):
+    except ValueError, KeyError, TypeError, StopIteration:
         return None
     token = values.get(token_key(context), "")
     return {**endpoint, "token": token} if token else None

@@ -4,8 +4,6 @@
 Only Pods talk to the store. The Ansible host never does.
 """
 
-from __future__ import annotations
-
 import base64
 import io
 import json
@@ -70,7 +68,7 @@ class Commands:
         output = self.client.execute(*self.container, words, seconds, f"{json.dumps(arguments)}\n")[1]
         try:
             answer = dict(json.loads(output.strip().rpartition("\n")[2]))
-        except (ValueError, TypeError, RecursionError):
+        except ValueError, TypeError, RecursionError:
             answer = {"error": output[-200:].strip() or "its process was killed"}
         if "error" in answer:
             raise CommandError(make_line(str(answer["error"])).rstrip("."))
@@ -146,7 +144,7 @@ def read_key(backup: BackupSettings) -> str:
     """
     try:
         key = Path(backup.key_file or "").read_text().strip()
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return ""
     remember_secrets([key])
     return key

@@ -1,8 +1,6 @@
 # Private to this collection.
 """Check what is requested of a PostgreSQL, and write its Kubernetes objects."""
 
-from __future__ import annotations
-
 import secrets
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
@@ -420,4 +418,5 @@ def replace_options(existing: Setup, spec: PostgresqlSpec) -> Setup:
     The extensions, locales, logical slots and number of users follow the inventory too. Nothing is checked here, so
     even an option that must never change, such as the version, is taken over.
     """
-    return _add_needs(replace(existing, **_select_options(spec) | {"etcd": existing.etcd}), spec)
+    options: dict[str, Any] = _select_options(spec) | {"etcd": existing.etcd}
+    return _add_needs(replace(existing, **options), spec)

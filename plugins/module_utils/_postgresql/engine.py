@@ -1,11 +1,8 @@
 # Private to this collection.
 """Provide PostgreSQL with Patroni as a database engine for the playbooks."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
-from types import MappingProxyType
 from typing import Any
 
 from .._findings.finding import Finding
@@ -88,9 +85,9 @@ class PostgreSQL(Engine):
     definition = DEFINITION
     client_port = PORT
     peer_port = API_PORT
-    proxy_ports = MappingProxyType({"ingress": (PORT, READ_PORT, POOL_PORT), "egress": (PORT, GUARD_PORT)})
+    proxy_ports = frozendict({"ingress": (PORT, READ_PORT, POOL_PORT), "egress": (PORT, GUARD_PORT)})
     leader_move = Switchover
-    formats = MappingProxyType({"env": render_urls})
+    formats = frozendict({"env": render_urls})
     shown_format = "env"
     protocol = "tls"
     fills_empty_volumes = shows_commit_times = True

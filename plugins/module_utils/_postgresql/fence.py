@@ -4,8 +4,6 @@
 See rules/fence.py for the danger.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 

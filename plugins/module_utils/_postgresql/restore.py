@@ -4,8 +4,6 @@
 The origin is the database whose backups are restored.
 """
 
-from __future__ import annotations
-
 import json
 import re
 import secrets

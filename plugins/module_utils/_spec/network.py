@@ -1,8 +1,6 @@
 # Private to this collection.
 """Declare the options of the modules for the mesh and for MetalLB."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import Any, ClassVar
 

@@ -7,14 +7,12 @@ This file makes Ansible's argument spec and the typed record from such a class. 
 documentation, and the roles' defaults and argument specs. The functions are pure.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping, Sequence
 from copy import deepcopy
 from dataclasses import dataclass, field, fields, replace
 from types import NoneType, UnionType
-from typing import Any, TypeVar, get_args, get_origin, get_type_hints
+from typing import Any, get_args, get_origin, get_type_hints
 
 UNSET: Any = object()  # stands for a default that was not given, because None can be one
 _TYPE_NAMES: dict[Any, str] = {str: "str", int: "int", float: "float", bool: "bool", dict: "dict", list: "list"}
@@ -24,9 +22,6 @@ _LOOKS_SECRET = re.compile("pass|secret|token|key")  # Ansible warns of such nam
 @dataclass(frozen=True, kw_only=True)
 class Spec:
     """Serve as the base class of all specs."""
-
-
-SpecT = TypeVar("SpecT", bound=Spec)
 
 
 @dataclass(frozen=True)
@@ -158,7 +153,7 @@ def make_argument_spec(spec: type[Spec]) -> dict[str, dict[str, Any]]:
     return argument_spec
 
 
-def make_spec(spec: type[SpecT], params: Mapping[str, Any]) -> SpecT:
+def make_spec[SpecT: Spec](spec: type[SpecT], params: Mapping[str, Any]) -> SpecT:
     """Return an instance of the class ``spec`` from ``params``, the options that Ansible has validated.
 
     An option that is missing or None gets a copy of its default, or None if it has no default. Nested records become
@@ -177,7 +172,7 @@ def make_spec(spec: type[SpecT], params: Mapping[str, Any]) -> SpecT:
     return spec(**values)
 
 
-def derive(spec: type[SpecT], source: Spec, **changes: Any) -> SpecT:
+def derive[SpecT: Spec](spec: type[SpecT], source: Spec, **changes: Any) -> SpecT:
     """Return a new instance of the class ``spec``, with the values of ``source`` in the fields that both have.
 
     ``changes`` set fields by name, and win over ``source``. All other fields get their defaults. This lets one module

@@ -4,8 +4,6 @@
 The journal is a file on this host, because ``uninstall`` deletes the records in the control plane on its way.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import asdict, dataclass, field, replace
@@ -234,7 +232,7 @@ def _find_copied_coordinators(
         try:
             if coordinators.get(key) not in module.spec.databases:
                 coordinators |= _find_coordinators({key: copy})
-        except (ModuleError, ValueError, LookupError, TypeError, AttributeError, RecursionError):
+        except ModuleError, ValueError, LookupError, TypeError, AttributeError, RecursionError:
             module.warn(f"{key}: its copy does not say which etcd it uses. Find out who has written it.")
     return coordinators
 

@@ -1,7 +1,5 @@
 """Provide the lab for the tests with faults: an installation with only etcd, on the oldest Kubernetes."""
 
-from __future__ import annotations
-
 import pytest
 
 from helpers.etcd_repairs import succeed

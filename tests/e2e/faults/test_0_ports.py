@@ -3,8 +3,6 @@
 The network of this lab ignores NetworkPolicies. The story ``mesh`` has a network that obeys them.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """Test ``failover`` while the Ansible host is cut off, and ``repair`` after a member has lost its disk."""
 
-from __future__ import annotations
-
 import re
 
 from helpers.etcd_repairs import MESH, REPAIR, is_crashing, lose_disk, run, run_in_member

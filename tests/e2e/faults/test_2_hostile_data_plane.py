@@ -3,8 +3,6 @@
 The playbooks must still work, and nothing from that data plane may reach the other clusters.
 """
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

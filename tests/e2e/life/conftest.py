@@ -3,8 +3,6 @@
 The clusters are empty before the first test and after the last one.
 """
 
-from __future__ import annotations
-
 import json
 
 import pytest

@@ -1,7 +1,5 @@
 """Test the first run of ``site.yml`` on empty clusters, and the run after it."""
 
-from __future__ import annotations
-
 import sys
 from typing import Any
 

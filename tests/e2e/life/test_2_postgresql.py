@@ -1,7 +1,5 @@
 """Test a PostgreSQL that loses a data plane and the control plane, while clients in each cluster write."""
 
-from __future__ import annotations
-
 import json
 import re
 import socket

@@ -1,7 +1,5 @@
 """Test that ``uninstall`` deletes no database that was not named, and leaves nothing of those that were."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Run the Molecule scenarios of the roles on one lab, where together they install the operator and an etcd."""
 
-from __future__ import annotations
-
 import subprocess
 
 import pytest

@@ -4,8 +4,6 @@ This callback plugin either kills ansible-playbook with SIGKILL, or runs a comma
 command only runs after the very first change.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import re

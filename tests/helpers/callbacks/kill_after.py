@@ -1,7 +1,5 @@
 """Kill ansible-playbook with SIGKILL at the end of a task, or some seconds after the task's start."""
 
-from __future__ import annotations
-
 import os
 import signal
 import threading

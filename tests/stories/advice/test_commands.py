@@ -4,8 +4,6 @@ The databases are healthy, so some commands have nothing to do, and say so. No c
 variable, or because Ansible cannot read it.
 """
 
-from __future__ import annotations
-
 import inspect
 import shlex
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """Test that preflight reports each missing permission of the user and the operator, and writes nothing."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable, Iterator
 from contextlib import AbstractContextManager, contextmanager, nullcontext

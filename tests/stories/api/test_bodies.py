@@ -3,8 +3,6 @@
 Both ways must give equal results, and check mode must not write anything.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterator

@@ -3,8 +3,6 @@
 The tests cover new installations, and older ones that used these names in KubeBlocks.
 """
 
-from __future__ import annotations
-
 import json
 import shutil
 from collections.abc import Iterator

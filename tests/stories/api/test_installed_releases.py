@@ -1,7 +1,5 @@
 """Test that preflight refuses a pending Helm release, and a KubeBlocks that it must not replace."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Test the plan and the findings of the module mesh_plan_info on real API servers."""
 
-from __future__ import annotations
-
 import json
 import subprocess
 from collections.abc import Iterator

@@ -4,8 +4,6 @@ For example, somebody else upgrades the Helm release, or the dead cluster respon
 release are real, and only the health report is made up.
 """
 
-from __future__ import annotations
-
 import json
 import time
 from collections.abc import Callable, Iterator

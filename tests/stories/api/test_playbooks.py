@@ -3,8 +3,6 @@
 Each of these cases needs a start of Ansible.
 """
 
-from __future__ import annotations
-
 import json
 from contextlib import ExitStack
 from pathlib import Path

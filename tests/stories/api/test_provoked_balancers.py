@@ -1,7 +1,5 @@
 """Test the findings of preflight about load balancers, on real API servers."""
 
-from __future__ import annotations
-
 import json
 from contextlib import ExitStack
 from pathlib import Path

@@ -3,8 +3,6 @@
 The tests use real API servers.
 """
 
-from __future__ import annotations
-
 import copy
 from contextlib import ExitStack
 from pathlib import Path

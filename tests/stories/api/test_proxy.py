@@ -3,8 +3,6 @@
 Requests, commands in Pods and kubernetes.core must all take the same way.
 """
 
-from __future__ import annotations
-
 import json
 import subprocess
 import sys

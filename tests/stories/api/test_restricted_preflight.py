@@ -1,7 +1,5 @@
 """Test what preflight finds in clusters with quotas and other rules, and the copies of StorageClasses."""
 
-from __future__ import annotations
-
 import json
 from contextlib import ExitStack
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Test the renewal and revocation of the operator's tokens when something else happens meanwhile."""
 
-from __future__ import annotations
-
 import base64
 import datetime
 import hashlib

@@ -3,8 +3,6 @@
 That run has the same settings or other ones. The Helm release and the API server are real.
 """
 
-from __future__ import annotations
-
 import json
 import subprocess
 from collections.abc import Iterator

@@ -3,8 +3,6 @@
 The members run on this machine as if in Pods of several clusters.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from pathlib import Path
 

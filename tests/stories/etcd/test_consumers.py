@@ -3,8 +3,6 @@
 Everything runs on this machine, without a cluster.
 """
 
-from __future__ import annotations
-
 import shutil
 import signal
 import time

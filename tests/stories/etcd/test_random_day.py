@@ -1,7 +1,5 @@
 """Test on real etcds that the checks of a random day notice different histories and lost writes."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Test changes of the settings of a real etcd, whose members run as if in Pods of several clusters."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from pathlib import Path
 from types import SimpleNamespace

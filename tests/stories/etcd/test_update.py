@@ -1,7 +1,5 @@
 """Test updates of real etcds to another version, with members that run as if in Pods of several clusters."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any

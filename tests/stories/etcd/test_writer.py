@@ -1,7 +1,5 @@
 """Test that the writer, with which other tests look for lost writes, notices a pause and a loss in a real etcd."""
 
-from __future__ import annotations
-
 import signal
 from pathlib import Path
 

@@ -3,8 +3,6 @@
 The stories with interrupted repairs and restores use the default version.
 """
 
-from __future__ import annotations
-
 import pytest
 
 from helpers.labs import StartLab, make_lab

@@ -1,7 +1,5 @@
 """Test the playbooks ``repair`` and ``switchover`` on an etcd, with the real operator and addon."""
 
-from __future__ import annotations
-
 import json
 
 from helpers.etcd_repairs import MESH, REPAIR, is_crashing, run, run_in_member

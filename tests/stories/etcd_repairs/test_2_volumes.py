@@ -1,7 +1,5 @@
 """Test how ``status`` reports and ``repair`` replaces volumes of etcd that are full, lost or too small."""
 
-from __future__ import annotations
-
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Test the playbooks ``backup`` and ``restore`` on an etcd, with the real operator and addon."""
 
-from __future__ import annotations
-
 import json
 import re
 import socket

@@ -1,7 +1,5 @@
 """Test updates of an etcd to another version, with the real operator and addon."""
 
-from __future__ import annotations
-
 import json
 import re
 from typing import Any

@@ -3,8 +3,6 @@
 The lab's addon takes as much of each volume as the public addon does.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Provide the lab of the story ``failover``."""
 
-from __future__ import annotations
-
 import pytest
 
 from helpers.failover import create_canary, create_plain_etcd

@@ -1,7 +1,5 @@
 """Follow one dead cluster from ``failover`` to ``failback``, with the real operator and real etcds."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import Any

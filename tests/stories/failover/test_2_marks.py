@@ -1,7 +1,5 @@
 """Test ``failover`` with clusters that were marked by hand, or that are only partly dead."""
 
-from __future__ import annotations
-
 import time
 
 import pytest

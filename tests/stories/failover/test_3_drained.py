@@ -1,7 +1,5 @@
 """Test the failback of a cluster whose members have no Pods, because it was drained for maintenance."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 import pytest

@@ -1,7 +1,5 @@
 """Test the playbook ``drill``, which only shows what a failover would do."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from helpers.dead_cluster import (

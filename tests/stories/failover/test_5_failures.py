@@ -3,8 +3,6 @@
 One cluster is dead from the first test on, and returns in the last.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Test the failback of a cluster with a former member, whose database was deleted and created again."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from functools import partial
 from typing import Any

@@ -3,8 +3,6 @@
 That page is for readers of KubeBlocks' own guide to several clusters.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterator

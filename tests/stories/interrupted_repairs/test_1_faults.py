@@ -1,7 +1,5 @@
 """Test ``repair`` and ``switchover`` with a fault that begins after their first change, while a client writes."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

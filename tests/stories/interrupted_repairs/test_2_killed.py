@@ -1,7 +1,5 @@
 """Kill the playbooks that repair an etcd after each kind of change, or run two at once, while a client writes."""
 
-from __future__ import annotations
-
 import time
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path

@@ -3,8 +3,6 @@
 Both surviving members are in one cluster.
 """
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """Provide the command line of the lab to the tests of the story ``lab``."""
 
-from __future__ import annotations
-
 import subprocess
 import sys
 from collections.abc import Callable

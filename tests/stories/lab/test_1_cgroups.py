@@ -1,7 +1,5 @@
 """Test the lab's use of cgroups of version 2, also on a machine where version 1 controls the processes."""
 
-from __future__ import annotations
-
 import subprocess
 import time
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """Test ``lab up`` and ``lab down`` when they are repeated, with several labs, and after kills."""
 
-from __future__ import annotations
-
 import os
 import signal
 import subprocess

@@ -3,8 +3,6 @@
 Healing must also work if the command ``lab`` was killed while it caused the fault.
 """
 
-from __future__ import annotations
-
 import json
 import subprocess
 import sys

@@ -1,7 +1,5 @@
 """Give short names to the fixtures of the lab with load balancers, on which ``site.yml`` has run."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """Test how members and clients reach an etcd through a real MetalLB, also while a cluster is cut off."""
 
-from __future__ import annotations
-
 import json
 import re
 import socket

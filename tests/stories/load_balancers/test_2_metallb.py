@@ -1,7 +1,5 @@
 """Test the module metallb_configuration with a real MetalLB: pools, its webhook, BGP, and changed addresses."""
 
-from __future__ import annotations
-
 import ipaddress
 import json
 import threading

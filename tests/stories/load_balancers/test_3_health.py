@@ -3,8 +3,6 @@
 The module must write nothing except its temporary Pod.
 """
 
-from __future__ import annotations
-
 import os
 import signal
 import threading

@@ -3,8 +3,6 @@
 ``make chaos`` runs longer days on a larger lab.
 """
 
-from __future__ import annotations
-
 import os
 import secrets
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Test a failover with sixty databases, in which the health check must consider all responses of members."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Provide the lab of the story ``mesh``."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

@@ -1,7 +1,5 @@
 """Test that ``site.yml`` creates a Cilium Cluster Mesh on clusters without a network, and an etcd over it."""
 
-from __future__ import annotations
-
 import json
 from itertools import permutations
 

@@ -1,7 +1,5 @@
 """Test that mesh_connectivity finds all connections of a real mesh working, and reports a broken one."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 from xml.etree import ElementTree

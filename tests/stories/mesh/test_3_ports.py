@@ -1,7 +1,5 @@
 """Test that a Pod of another namespace cannot run a program through the agent of KubeBlocks, in a real mesh."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack

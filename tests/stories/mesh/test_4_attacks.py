@@ -3,8 +3,6 @@
 To show that the attacks are real, each must work with the key of a member.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor

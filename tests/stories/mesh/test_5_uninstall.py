@@ -3,8 +3,6 @@
 This file comes last, because the lab has no network afterwards.
 """
 
-from __future__ import annotations
-
 import pytest
 
 from helpers.etcd_repairs import run

@@ -1,7 +1,5 @@
 """Provide the lab of the story ``mesh_faults``."""
 
-from __future__ import annotations
-
 import pytest
 
 from helpers.mesh import await_healthy_mesh

@@ -1,7 +1,5 @@
 """Test mesh_info in a real mesh with broken parts, and compare it with what Cilium's agents report."""
 
-from __future__ import annotations
-
 import base64
 import json
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """Test mesh_info in a real mesh with a broken network, and compare it with what Cilium's agents report."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from helpers.labs import inject_faults

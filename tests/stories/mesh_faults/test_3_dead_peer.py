@@ -1,7 +1,5 @@
 """Test that a real mesh sends no requests to a dead peer once it is marked, even before its backends expire."""
 
-from __future__ import annotations
-
 import json
 import time
 from typing import Any

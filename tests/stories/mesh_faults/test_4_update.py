@@ -1,7 +1,5 @@
 """Test that an update of Cilium begins with one cluster, so that a version that does not work stops there."""
 
-from __future__ import annotations
-
 import json
 import shutil
 from pathlib import Path

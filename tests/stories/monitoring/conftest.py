@@ -1,7 +1,5 @@
 """Provide the lab of the story ``monitoring``."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Test the HTML page of ``status`` in a real browser."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from selenium.webdriver.common.by import By

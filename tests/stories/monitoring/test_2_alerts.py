@@ -1,7 +1,5 @@
 """Cause alerts by their real faults, in a Prometheus that only sees one cluster."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from contextlib import AbstractContextManager, ExitStack
 from pathlib import Path

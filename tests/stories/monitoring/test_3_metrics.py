@@ -1,7 +1,5 @@
 """Test the metrics and rules in a Prometheus that only sees one cluster, and the HTML page of ``status``."""
 
-from __future__ import annotations
-
 import json
 import time
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Provide the lab of the story night."""
 
-from __future__ import annotations
-
 import pytest
 
 from helpers.nights import install_for_nights

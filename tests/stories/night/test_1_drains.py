@@ -1,7 +1,5 @@
 """Check that writes go on or return without a playbook when clusters are drained and Pods end."""
 
-from __future__ import annotations
-
 import pytest
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ApiError

@@ -1,7 +1,5 @@
 """Check that each playbook that status advises after a night of faults works at the first try."""
 
-from __future__ import annotations
-
 import json
 import os
 import secrets

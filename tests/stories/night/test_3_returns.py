@@ -1,7 +1,5 @@
 """Check what happens when a cluster returns with its keepers after the others have gone on without it."""
 
-from __future__ import annotations
-
 import json
 import re
 import signal

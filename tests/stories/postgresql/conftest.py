@@ -1,7 +1,5 @@
 """Provide the lab of the story postgresql."""
 
-from __future__ import annotations
-
 import pytest
 
 from helpers.etcd_repairs import succeed

@@ -1,7 +1,5 @@
 """Check the first run of site, and status, with clusters that answer late but have not failed."""
 
-from __future__ import annotations
-
 import os
 import re
 import signal

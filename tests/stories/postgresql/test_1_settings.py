@@ -1,7 +1,5 @@
 """Check what the playbooks show, refuse and change for a running PostgreSQL, while clients write to it."""
 
-from __future__ import annotations
-
 import shlex
 import subprocess
 from collections.abc import Iterator

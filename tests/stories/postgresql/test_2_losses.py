@@ -1,7 +1,5 @@
 """Check that a PostgreSQL survives the loss of its coordinator and of a volume, while clients write to it."""
 
-from __future__ import annotations
-
 import json
 import re
 import time

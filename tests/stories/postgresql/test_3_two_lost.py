@@ -1,7 +1,5 @@
 """Check how a PostgreSQL recovers from the loss of two of its three clusters, or of their volumes."""
 
-from __future__ import annotations
-
 import re
 from functools import partial
 

@@ -1,7 +1,5 @@
 """Check a PostgreSQL whose coordinator gets a password, and is restored from a backup with an old leader key."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 from pathlib import Path
 

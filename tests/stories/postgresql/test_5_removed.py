@@ -1,7 +1,5 @@
 """Check that uninstall deletes the PostgreSQL, and then everything else, while a cluster is dead."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

@@ -1,7 +1,5 @@
 """Provide a PostgreSQL that is created without backups, and gets them later."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 import pytest

@@ -1,7 +1,5 @@
 """Check that backups can be turned on for a running PostgreSQL, and that a dropped table can be restored."""
 
-from __future__ import annotations
-
 import base64
 import re
 import subprocess

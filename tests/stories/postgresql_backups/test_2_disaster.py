@@ -1,7 +1,5 @@
 """Check that a database is restored under its old name in new clusters, after all four clusters were deleted."""
 
-from __future__ import annotations
-
 import pytest
 
 from helpers.etcd_repairs import run

@@ -1,7 +1,5 @@
 """Check changes of the store, the encryption key and the credentials of backups, and turning backups off."""
 
-from __future__ import annotations
-
 import json
 import re
 from pathlib import Path

@@ -3,8 +3,6 @@
 Each test file installs its own inventory, and all but the last file remove everything again.
 """
 
-from __future__ import annotations
-
 import pytest
 
 from helpers.labs import StartLab, make_lab, reset_inventory, shorten_restart_pauses

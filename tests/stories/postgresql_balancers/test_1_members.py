@@ -1,7 +1,5 @@
 """Check a PostgreSQL behind MetalLB, in clusters with the same Pod network and no routes to each other's Pods."""
 
-from __future__ import annotations
-
 import re
 import time
 

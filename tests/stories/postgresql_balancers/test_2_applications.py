@@ -1,7 +1,5 @@
 """Check users, their Secrets and their drivers, in clusters that only have load balancers between them."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import resource
@@ -159,10 +157,10 @@ def test_application_needs_only_its_secret(lab: Lab, outside: dict[str, Any]) ->
 
 @pytest.mark.parametrize("port", PORTS)
 def test_each_team_has_only_its_own_database(outside: dict[str, Any], port: int) -> None:
-    psycopg.connect(**outside | {"user": "Other Team", "password": GIVEN, "dbname": "other"}, port=port).close()
+    psycopg.connect(**{**outside, "user": "Other Team", "password": GIVEN, "dbname": "other"}, port=port).close()
     for name in ("other", "postgres"):
         with pytest.raises(psycopg.OperationalError, match="permission denied for database"):
-            psycopg.connect(**outside | {"dbname": name}, port=port).execute("SELECT")
+            psycopg.connect(**{**outside, "dbname": name}, port=port).execute("SELECT")
 
 
 @pytest.mark.parametrize("port", [*PORTS, 5433])
@@ -294,7 +292,7 @@ def test_entry_that_fails_locks_nobody_out(lab: Lab, outside: dict[str, Any]) ->
     assert result["failed"] and "Its template missing does not exist" in result["msg"], result
     assert "cannot create database late" in result["msg"] and "not a valid encoding name" in result["msg"], result
     assert read_passwords(lab)["postgres"] != before and read_login(lab)["password"] != outside["password"]
-    psycopg.connect(**outside | {"password": read_login(lab)["password"]}).close()
+    psycopg.connect(**{**outside, "password": read_login(lab)["password"]}).close()
     assert kubectl(lab, "k8s-1", "get", "secrets", "-n", "late", "-o", "name") == ""
     apply(lab, users=[*USERS, {"name": "late", "state": "absent"}])
     await_writes(lab)
@@ -305,7 +303,7 @@ def test_steps_after_a_leak_end_the_sessions_of_the_thief(lab: Lab, outside: dic
 
     This thief only uses the proxies of k8s-1, and delays no login.
     """
-    stolen = outside | {"user": "Other Team", "password": GIVEN, "dbname": "other"}
+    stolen: dict[str, Any] = outside | {"user": "Other Team", "password": GIVEN, "dbname": "other"}
     sessions = [psycopg.connect(**stolen, port=port, autocommit=True) for port in PORTS]
     for session in sessions:
         session.execute("SELECT")
@@ -313,7 +311,7 @@ def test_steps_after_a_leak_end_the_sessions_of_the_thief(lab: Lab, outside: dic
     old_proxies = list_proxies(lab, "k8s-1")
     kubectl(lab, "k8s-1", "-n", NAMESPACE, "rollout", "restart", "deployment", "db-proxy")
     wait_until(lambda: old_proxies.isdisjoint(list_proxies(lab, "k8s-1")), "the end of the old proxies")
-    renewed = {"password": f"renewed {GIVEN}"}
+    renewed: dict[str, Any] = {"password": f"renewed {GIVEN}"}
     apply(lab, users=[USERS[0], USERS[1] | renewed | {"role_attr_flags": "LOGIN"}])
     for port, session in zip(PORTS, sessions, strict=True):
         with psycopg.connect(**stolen | renewed, port=port) as connection:

@@ -1,7 +1,5 @@
 """Check a PostgreSQL behind load balancers that have host names, in clusters without routes between their Pods."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 import pytest

@@ -1,7 +1,5 @@
 """Provide the lab of the story postgresql_certificates."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 import pytest

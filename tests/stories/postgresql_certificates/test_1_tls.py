@@ -1,7 +1,5 @@
 """Check what the network between the clusters shows, and the renewal of certificates in time and too late."""
 
-from __future__ import annotations
-
 import os
 import re
 import subprocess

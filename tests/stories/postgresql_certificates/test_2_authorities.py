@@ -3,8 +3,6 @@
 Clients write during the change.
 """
 
-from __future__ import annotations
-
 import json
 import time
 

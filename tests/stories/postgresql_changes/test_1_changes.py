@@ -1,7 +1,5 @@
 """Check how site changes a PostgreSQL, while clients in each data plane write."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Callable, Iterator

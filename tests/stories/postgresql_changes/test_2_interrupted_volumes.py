@@ -1,7 +1,5 @@
 """Check that a PostgreSQL gets larger volumes although clusters are lost meanwhile, while clients write."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 import pytest

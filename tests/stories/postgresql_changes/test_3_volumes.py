@@ -1,7 +1,5 @@
 """Check how site and repair give a PostgreSQL new volumes, while clients in each data plane write."""
 
-from __future__ import annotations
-
 import json
 import re
 import time

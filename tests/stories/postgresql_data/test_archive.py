@@ -1,7 +1,5 @@
 """Check that a restore from an archive whose database is gone gives all that was asked for, or nothing."""
 
-from __future__ import annotations
-
 import re
 import subprocess
 import time

@@ -3,8 +3,6 @@
 The programs run as plain processes.
 """
 
-from __future__ import annotations
-
 import os
 import time
 from collections.abc import Iterator

@@ -3,8 +3,6 @@
 The first commit with a later time than the target is then not the end of all commits up to the target.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Iterator
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Check what repair does when volumes are full, because nobody has made them larger in time."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 from pathlib import Path
 

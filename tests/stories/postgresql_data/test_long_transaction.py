@@ -1,7 +1,5 @@
 """Check that site still does its work for the other teams while one team's transaction holds up a replica."""
 
-from __future__ import annotations
-
 import re
 
 import pytest

@@ -1,7 +1,5 @@
 """Check what differs for teams in PostgreSQL 14."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from helpers.local_postgresql import make_postgresql

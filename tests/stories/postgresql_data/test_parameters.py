@@ -1,7 +1,5 @@
 """Check parameters that people have reported trouble with, and the order in which the members restart."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Iterator
 from typing import Any

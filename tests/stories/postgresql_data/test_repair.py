@@ -1,7 +1,5 @@
 """Check what repair does for members whose volumes are still there."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager

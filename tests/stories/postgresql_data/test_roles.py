@@ -1,7 +1,5 @@
 """Check what happens when people change roles or take locks in the database, without Patroni knowing of it."""
 
-from __future__ import annotations
-
 import re
 import time
 

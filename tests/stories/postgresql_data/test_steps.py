@@ -1,7 +1,5 @@
 """Check what status, switchover and restore do with a PostgreSQL whose programs run as plain processes."""
 
-from __future__ import annotations
-
 import re
 import shutil
 import subprocess

@@ -3,8 +3,6 @@
 Such a member is slow, and not broken.
 """
 
-from __future__ import annotations
-
 import time
 from contextlib import ExitStack
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Check that two members with whole data always get a primary, and a replica that can stream from it."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from contextlib import ExitStack
 from functools import partial

@@ -3,8 +3,6 @@
 The programs run as plain processes.
 """
 
-from __future__ import annotations
-
 import base64
 import time
 from collections.abc import Iterator

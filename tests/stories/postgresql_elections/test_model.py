@@ -3,8 +3,6 @@
 With ``pytest -s``, the tests print how many states they have searched.
 """
 
-from __future__ import annotations
-
 import pytest
 
 from helpers.election_model import Model

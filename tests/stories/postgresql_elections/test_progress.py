@@ -3,8 +3,6 @@
 A member counts as healthy as long as it makes progress.
 """
 
-from __future__ import annotations
-
 import subprocess
 import time
 from contextlib import ExitStack

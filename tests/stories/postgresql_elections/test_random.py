@@ -3,8 +3,6 @@
 ``make random-faults`` plays more rounds.
 """
 
-from __future__ import annotations
-
 import secrets
 from itertools import islice
 from pathlib import Path

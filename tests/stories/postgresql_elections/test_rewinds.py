@@ -4,8 +4,6 @@ The server of a member that waits for a rewind is stopped. Patroni keeps it stop
 leader key.
 """
 
-from __future__ import annotations
-
 import os
 import signal
 import time

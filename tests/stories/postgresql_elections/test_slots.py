@@ -1,7 +1,5 @@
 """Check the replication slots of the inventory in real servers."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor, wait

@@ -3,8 +3,6 @@
 Each test file installs its own inventory, and all but the last file remove everything again.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

@@ -1,7 +1,5 @@
 """Check PostgreSQL 14 with etcd 3.5 and a fourth data plane, from a killed site to an interrupted uninstall."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Check the playbooks with several databases in one inventory."""
 
-from __future__ import annotations
-
 import json
 import re
 from pathlib import Path

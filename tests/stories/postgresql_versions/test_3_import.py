@@ -1,7 +1,5 @@
 """Run the commands of docs/how-to/import.md and upgrade.md, under a writer and with a hostile owner."""
 
-from __future__ import annotations
-
 import json
 import re
 import subprocess

@@ -1,7 +1,5 @@
 """Test ``make release``, and the archive and the website that it builds."""
 
-from __future__ import annotations
-
 import json
 import subprocess
 import tarfile

@@ -1,7 +1,5 @@
 """Run the commands of docs/tutorial.md, beginning with ``make demo``, and compare their output with the page."""
 
-from __future__ import annotations
-
 import os
 import re
 import subprocess

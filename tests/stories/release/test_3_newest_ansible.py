@@ -1,7 +1,5 @@
 """Run the unit tests and the sanity tests again with the newest supported Ansible."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 

@@ -1,7 +1,5 @@
 """Test that the patches fit both ends of the range of Patroni versions that the documentation promises."""
 
-from __future__ import annotations
-
 import sys
 from pathlib import Path
 

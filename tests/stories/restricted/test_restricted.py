@@ -4,8 +4,6 @@ The nodes are tainted, the registry needs a password, each data plane has other 
 a certain label.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterator

@@ -3,8 +3,6 @@
 The first three test files do not use that run, and leave the clusters empty.
 """
 
-from __future__ import annotations
-
 import pytest
 
 from helpers.playbooks import SITE, PlaybookResult, run_playbook

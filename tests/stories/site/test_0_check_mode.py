@@ -1,7 +1,5 @@
 """Test ``site.yml --check`` on empty clusters."""
 
-from __future__ import annotations
-
 from helpers.playbooks import (
     SITE,
     AuditLog,

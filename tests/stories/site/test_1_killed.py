@@ -1,7 +1,5 @@
 """Test ``site.yml`` when it is killed again and again, and ``uninstall`` while the control plane is dead."""
 
-from __future__ import annotations
-
 import pytest
 
 from helpers.etcd_repairs import run, succeed

@@ -3,8 +3,6 @@
 The contexts have names that tools give them, and that Kubernetes would not accept.
 """
 
-from __future__ import annotations
-
 import base64
 import json
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Test that ``site.yml`` creates one etcd across three empty clusters, and what later runs change or refuse."""
 
-from __future__ import annotations
-
 import json
 import re
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Test preflight's checks from inside the clusters: by temporary Pods, by running members, and in check mode."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from typing import Any

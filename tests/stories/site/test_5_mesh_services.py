@@ -1,7 +1,5 @@
 """Test an etcd whose peers use Services of a mesh: advertised URLs, clients in the mesh, and a marked context."""
 
-from __future__ import annotations
-
 import json
 from functools import partial
 from typing import Any

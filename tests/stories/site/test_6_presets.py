@@ -4,8 +4,6 @@ The tests cover each cloud, each pair of clouds, and both scopes. No cloud contr
 address and no Pod is started. Only the annotations are checked.
 """
 
-from __future__ import annotations
-
 import itertools
 import json
 from collections.abc import Iterator

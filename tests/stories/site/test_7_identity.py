@@ -1,7 +1,5 @@
 """Test that the roles refuse to run and write nothing if a context leads to another cluster than recorded."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 

@@ -3,8 +3,6 @@
 This file comes last, because it makes one data plane hostile.
 """
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

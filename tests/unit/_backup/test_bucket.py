@@ -3,8 +3,6 @@
 The requests are intercepted. tests/etcd/test_backup_s3.py has a real store.
 """
 
-from __future__ import annotations
-
 from io import BytesIO
 from pathlib import Path
 from typing import Any

@@ -1,7 +1,5 @@
 """Test backups in a folder: their permissions, partial files, and several runs."""
 
-from __future__ import annotations
-
 import errno
 import os
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Test the program of the connectivity test over loopback, and the evaluation of its answers."""
 
-from __future__ import annotations
-
 import json
 import os
 import socket

@@ -1,7 +1,5 @@
 """Test that a file for clients replaces whatever another user could change later."""
 
-from __future__ import annotations
-
 import os
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Test commands in the Pod of an etcd member: what the API server gets to see of them, and their errors."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Any
 

@@ -3,8 +3,6 @@
 An agent that does not answer another Pod may be closed, or may just not run.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Any
 from unittest.mock import Mock

@@ -1,7 +1,5 @@
 """Test how the same lists of etcd endpoints are rendered in each format."""
 
-from __future__ import annotations
-
 import re
 import shlex
 

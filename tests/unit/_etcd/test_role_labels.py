@@ -1,7 +1,5 @@
 """Test that a role label is only written for a role that lasts, because KubeBlocks would never correct it."""
 
-from __future__ import annotations
-
 from unittest.mock import Mock
 
 import pytest

@@ -1,7 +1,5 @@
 """Test how the update of an etcd describes a member that does not answer."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

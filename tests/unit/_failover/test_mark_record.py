@@ -1,7 +1,5 @@
 """Test how many databases fit into the record of marks, and that the record can be read in each format."""
 
-from __future__ import annotations
-
 import base64
 import json
 import random

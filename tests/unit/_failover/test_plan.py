@@ -1,7 +1,5 @@
 """Test the options of a failover, uncertain verdicts, and with which identity a returned cluster is compared."""
 
-from __future__ import annotations
-
 from types import SimpleNamespace
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Test what can be restored from an archive, what expires, and when and where a base backup is taken."""
 
-from __future__ import annotations
-
 from itertools import combinations, product
 
 import pytest

@@ -3,8 +3,6 @@
 The story ``postgresql_elections`` searches more states of the model.
 """
 
-from __future__ import annotations
-
 import pytest
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._guard.election import election

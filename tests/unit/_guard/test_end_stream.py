@@ -1,7 +1,5 @@
 """Check that a standby only goes on after its ``restore_command`` if no stream had to end, or if it has ended."""
 
-from __future__ import annotations
-
 import os
 import shlex
 import subprocess

@@ -3,8 +3,6 @@
 The tests also cover when a guard restarts Patroni, and which WAL files a replica needs.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Test the metrics that a guard gives to Prometheus."""
 
-from __future__ import annotations
-
 import pytest
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._guard import metrics

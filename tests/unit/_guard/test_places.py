@@ -1,7 +1,5 @@
 """Test how the programs in a member's container find the processes of PostgreSQL in ``/proc``."""
 
-from __future__ import annotations
-
 import os
 import resource
 import subprocess

@@ -1,7 +1,5 @@
 """Test that the report of a member is checked where it enters, and can be read by other releases."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import fields
 from typing import Any

@@ -1,7 +1,5 @@
 """Test which processes of PostgreSQL get a signal from the guard."""
 
-from __future__ import annotations
-
 import os
 import signal
 import subprocess

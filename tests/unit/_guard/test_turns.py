@@ -1,7 +1,5 @@
 """Test that evicted members take turns to stop, in all orders in which they can ask and answer each other."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 from typing import Any, NamedTuple
 

@@ -1,7 +1,5 @@
 """Check which ends of the WAL make the guard restart a standby, and what it erases then."""
 
-from __future__ import annotations
-
 import sys
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Test how the wait for the members of a database ends if they work, but KubeBlocks does not say ``Running``."""
 
-from __future__ import annotations
-
 import pytest
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._engines import get_engine

@@ -3,8 +3,6 @@
 Sampling ends after a window in which all verdicts were stable, and after two windows at the latest.
 """
 
-from __future__ import annotations
-
 from types import SimpleNamespace
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Test the timeout of a sample, and the order in which members are queried."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """Test which versions of helm are supported."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

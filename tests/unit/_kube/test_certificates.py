@@ -1,7 +1,5 @@
 """Test the CA of a mesh and the certificates that it signs."""
 
-from __future__ import annotations
-
 import subprocess
 from pathlib import Path
 from types import SimpleNamespace

@@ -1,7 +1,5 @@
 """Test the addresses of nodes in clusters with IPv4, IPv6 or both, and which CAs count as public."""
 
-from __future__ import annotations
-
 import base64
 import json
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Test how CRDs are read from files and directories, and that preflight reports those that ``site`` cannot apply."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -3,8 +3,6 @@
 Scripts stand in for the plugins of the clouds, and a small HTTP server for the API server.
 """
 
-from __future__ import annotations
-
 import json
 import threading
 import time

@@ -1,7 +1,5 @@
 """Test the operator's credentials: the claims and renewal of its tokens, and the kubeconfig that uses them."""
 
-from __future__ import annotations
-
 import base64
 import json
 from fractions import Fraction

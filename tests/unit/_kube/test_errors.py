@@ -1,7 +1,5 @@
 """Test the texts of errors and of API paths, parallel queries, and the advice for errors of the client."""
 
-from __future__ import annotations
-
 import json
 import threading
 import time

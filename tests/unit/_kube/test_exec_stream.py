@@ -3,8 +3,6 @@
 A small WebSocket server stands in for the API server, because a real one needs a node. tests/e2e has tests with one.
 """
 
-from __future__ import annotations
-
 import base64
 import hashlib
 import itertools

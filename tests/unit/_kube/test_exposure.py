@@ -1,7 +1,5 @@
 """Test how members are exposed: load balancers, their annotations and address pools, and Services for clients."""
 
-from __future__ import annotations
-
 import itertools
 from collections.abc import Callable
 from typing import Any

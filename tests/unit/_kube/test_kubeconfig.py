@@ -1,7 +1,5 @@
 """Test kubeconfigs for kubernetes.core, which reads only one file and copies it to another directory."""
 
-from __future__ import annotations
-
 import base64
 import json
 import os

@@ -1,7 +1,5 @@
 """Test that what a cluster returns as a host, a URL or an address is only used if it is valid."""
 
-from __future__ import annotations
-
 import pytest
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.networks import (

@@ -1,7 +1,5 @@
 """Test the differences between desired and observed objects, their display, and refused changes of a Cluster."""
 
-from __future__ import annotations
-
 import copy
 import itertools
 import json

@@ -3,8 +3,6 @@
 tests/stories/api/test_proxy.py has a real HTTP proxy.
 """
 
-from __future__ import annotations
-
 import pytest
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.proxy import Proxy, choose_proxy

@@ -1,7 +1,5 @@
 """Test which permissions are needed to install a chart."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

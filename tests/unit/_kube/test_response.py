@@ -3,8 +3,6 @@
 A small HTTP server stands in for the API server, as a real one sends neither.
 """
 
-from __future__ import annotations
-
 import json
 import threading
 import time

@@ -3,8 +3,6 @@
 A small HTTP server stands in for the API server, as a real one cannot be overloaded on purpose.
 """
 
-from __future__ import annotations
-
 import json
 import threading
 from collections.abc import Iterator

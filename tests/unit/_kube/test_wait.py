@@ -1,7 +1,5 @@
 """Test waiting for a condition: the displayed lines, the pauses, and the result at the timeout."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 
 import pytest

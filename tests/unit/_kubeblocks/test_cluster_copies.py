@@ -1,7 +1,5 @@
 """Test that only the copy of a Cluster in its own namespace counts, whatever a ConfigMap contains."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

@@ -3,8 +3,6 @@
 tests/integration/test_keepers.py has real API servers.
 """
 
-from __future__ import annotations
-
 import json
 from itertools import product
 from typing import Any

@@ -1,7 +1,5 @@
 """Test which entries in the record of restores still belong to a database."""
 
-from __future__ import annotations
-
 import pytest
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.restores import (

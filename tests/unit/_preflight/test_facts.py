@@ -1,7 +1,5 @@
 """Test what preflight reads from the nodes and StorageClasses of different clouds and versions."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

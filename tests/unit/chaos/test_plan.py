@@ -3,8 +3,6 @@
 No plan may lose the quorum, and only what a step asked for may be marked.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator
 

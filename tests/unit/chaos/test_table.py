@@ -1,7 +1,5 @@
 """Test the table that shows the days of ``make chaos``."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from chaos import ROWS, table

@@ -1,7 +1,5 @@
 """Test the fault matrix without a lab: missing rows, percentiles, descriptions of outcomes, and the tables."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 from pathlib import Path
@@ -151,7 +149,7 @@ def _is_running(pid: int) -> bool:
     try:
         os.kill(pid, 0)
         return Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()[0] != "Z"
-    except (ProcessLookupError, FileNotFoundError):
+    except ProcessLookupError, FileNotFoundError:
         return False
 
 

@@ -1,7 +1,5 @@
 """Test the filter that lists the databases of an inventory."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Test the filters: the contexts from the inventory, and the permissions of the operator and of this collection."""
 
-from __future__ import annotations
-
 import itertools
 import re
 from dataclasses import replace

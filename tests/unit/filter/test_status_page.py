@@ -3,8 +3,6 @@
 The story ``monitoring`` opens the page in a browser.
 """
 
-from __future__ import annotations
-
 from ansible_collections.kubeblocks.multicluster.plugins.filter.status_page import status_page
 from helpers.hostile_status import HOSTILE, make_overview
 

@@ -3,8 +3,6 @@
 One test runs playbooks, without any cluster.
 """
 
-from __future__ import annotations
-
 import re
 import subprocess
 import sys

@@ -1,7 +1,5 @@
 """Test the certificates of the lab's clusters."""
 
-from __future__ import annotations
-
 import subprocess
 from pathlib import Path
 

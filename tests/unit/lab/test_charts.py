@@ -1,7 +1,5 @@
 """Test the CRDs in the lab's chart of MetalLB, and the versions that the charts install."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import yaml

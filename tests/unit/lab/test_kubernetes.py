@@ -1,7 +1,5 @@
 """Test which versions of Kubernetes the lab can use."""
 
-from __future__ import annotations
-
 import pytest
 
 from lab.build import kubernetes

@@ -1,7 +1,5 @@
 """Test the lab's addresses, packet rules, service mirror and installation of packages."""
 
-from __future__ import annotations
-
 import ipaddress
 import itertools
 import os

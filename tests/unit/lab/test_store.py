@@ -1,7 +1,5 @@
 """Test the lab's cache of builds."""
 
-from __future__ import annotations
-
 import os
 import re
 import threading

@@ -1,7 +1,5 @@
 """Test the differences between the ClusterRole of database Pods in a data plane and that in the control plane."""
 
-from __future__ import annotations
-
 import itertools
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Test which clusters get the private key of the mesh's CA."""
 
-from __future__ import annotations
-
 import base64
 from typing import Any
 

@@ -3,8 +3,6 @@
 See tests/unit/test_mutations.py.
 """
 
-from __future__ import annotations
-
 from helpers.mutations import Mutations
 
 MUTATIONS: Mutations = {

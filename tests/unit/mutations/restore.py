@@ -3,8 +3,6 @@
 See tests/unit/test_mutations.py.
 """
 
-from __future__ import annotations
-
 from helpers.mutations import Mutations
 
 _LOSS = ("_etcd/restore/rules/quorum_loss.py", "_etcd/restore/rules/test_quorum_loss.py")

@@ -1,7 +1,5 @@
 """Test the plans of ``make random-faults``, and the known defects that it can put back into the programs."""
 
-from __future__ import annotations
-
 import ast
 from itertools import islice
 

@@ -4,8 +4,6 @@
 A snapshot without a manifest, or whose manifest is not in the state COMPLETE, is not a backup. The functions are pure.
 """
 
-from __future__ import annotations
-
 import datetime
 import json
 import re
@@ -92,7 +90,7 @@ def parse_manifest(file: str, text: str | bytes) -> Backup | None:
         body = json.loads(text)
         backup = Backup(**{field.name: body[field.name] for field in fields(Backup) if field.name in body})
         name = make_backup_name(backup.database, backup.began.strftime(TIME_FORMAT), backup.name[-8:])
-    except (ValueError, TypeError):
+    except ValueError, TypeError:
         return None
     has_types = all(type(getattr(backup, key)) is type(value) for key, value in asdict(_EXAMPLE).items())
     is_ours = all(body.get(key) == value for key, value in _CREATOR.items())

@@ -1,8 +1,6 @@
 # Private to this collection.
 """Repair an etcd: its missing Kubernetes objects, its volumes, its members and its space."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from typing import Any
@@ -190,7 +188,7 @@ def _repair(
     repair = Repair(module, observer, planned, await_quorum(module, observer), module.spec.wait_timeout)
     try:
         done = created + repair.run()
-    except (ApiError, ModuleError):
+    except ApiError, ModuleError:
         if repair.observation.is_full:  # allow writes again, and report the first error
             with suppress(ApiError, ModuleError):
                 free_space(module, repair.observation)

@@ -5,8 +5,6 @@ They may still be a majority of their old etcd. Then they would elect a leader, 
 without data, until the playbook ``repair`` adds them to the new etcd.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Collection, Mapping, Sequence
 from contextlib import nullcontext
@@ -163,7 +161,7 @@ def _find_members(
             return _Found(Traces(has_pod=False, has_volume=False))
         try:
             return _find_member(client, member)
-        except (ApiError, ModuleError):
+        except ApiError, ModuleError:
             return _Found(Traces(has_pod=True))
 
     return query_all(members, find, _SECONDS)[0]
@@ -334,5 +332,5 @@ def _uses_new_data(client: Client, database: Database, restore: Restore) -> bool
     try:
         running_id = _read_running_id(MemberPod(client, source.namespace, source.pod))
         return (running_id or _find_member(client, source).traces.data) not in ("", None, restore["cluster_id"])
-    except (ApiError, ModuleError):
+    except ApiError, ModuleError:
         return False

@@ -4,8 +4,6 @@
 The functions are pure, except that some change the Cluster that they are given.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
@@ -118,7 +116,7 @@ def get_pod_settings(cluster: Mapping[str, Any]) -> dict[str, Any]:
     components = [each for each in cluster["spec"].get("componentSpecs") or [] if each["name"] == ETCD]
     try:
         return dict(json.loads(components[0]["annotations"][_SETTINGS]))
-    except (LookupError, TypeError, ValueError):
+    except LookupError, TypeError, ValueError:
         return {}
 
 

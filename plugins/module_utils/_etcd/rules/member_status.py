@@ -4,8 +4,6 @@
 The functions are pure.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
@@ -69,7 +67,7 @@ def parse_status(answer: Any) -> MemberStatus | None:
             used=int(status.get("dbSizeInUse", 0)),
             version=str(status.get("version", "")),
         )
-    except (LookupError, TypeError, ValueError, AttributeError):
+    except LookupError, TypeError, ValueError, AttributeError:
         return None
 
 
@@ -81,7 +79,7 @@ def parse_members(answer: Any) -> MemberList:
     try:
         members = [_parse_entry(entry) for entry in answer["members"]]
         return MemberList(str(answer["header"]["cluster_id"]), members)
-    except (LookupError, TypeError, ValueError, AttributeError):
+    except LookupError, TypeError, ValueError, AttributeError:
         return MemberList()
 
 

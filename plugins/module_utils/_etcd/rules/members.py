@@ -4,8 +4,6 @@
 The functions are pure.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterable, Mapping, Sequence
@@ -43,7 +41,7 @@ def parse_member_list(text: str) -> MemberList:
         return MemberList()
     try:
         return MemberList(str(int(match[1], 16)), [parse_member(entry) for entry in json.loads(match[2])])
-    except (ValueError, LookupError, TypeError, AttributeError):
+    except ValueError, LookupError, TypeError, AttributeError:
         return MemberList()
 
 

@@ -119,7 +119,7 @@ def find_stop_point(source: Source, archive: Archive, base: Base, target: float)
     empty. Raises StoreError and WalError. Raises UnreachableError if no later commit shows that the archive has all
     earlier commits, or if the times of the commits go back across the target.
     """
-    limit = datetime.fromtimestamp(target, timezone.utc).strftime(wal_files.TIME_FORMAT)  # noqa: UP017 - Python 3.10
+    limit = datetime.fromtimestamp(target, timezone.utc).strftime(wal_files.TIME_FORMAT)
     timeline = archive.timeline
     start = base.end.lsn
     last: Commit | None = None

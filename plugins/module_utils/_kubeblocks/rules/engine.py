@@ -1,13 +1,10 @@
 # Private to this collection.
 """Define what the playbooks need to know about a database engine without asking a cluster."""
 
-from __future__ import annotations
-
 import posixpath
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
-from types import MappingProxyType
 from typing import Any
 
 from ..._findings.finding import Finding
@@ -51,8 +48,8 @@ class EngineRules(ABC):
     definition: str  # how the names of its ComponentDefinitions begin
     client_port: int
     peer_port: int  # the port by which the Services between members are recognized
-    proxy_ports: Mapping[str, Sequence[int]] = MappingProxyType({})  # "ingress" and "egress" → ports of its proxies
-    formats: Mapping[str, Render] = MappingProxyType({})  # name in endpoints_render → function that renders it
+    proxy_ports: Mapping[str, Sequence[int]] = frozendict()  # "ingress" and "egress" → ports of its proxies
+    formats: Mapping[str, Render] = frozendict()  # name in endpoints_render → function that renders it
     shown_format = ""  # the format that the playbook endpoints always prints
     shows_commit_times = False  # whether a commit needs the leader and one more member, and endpoints says so
     protocol = ""  # the protocol that endpoints shows, if it is always the same and cannot be detected as with HTTP

@@ -4,8 +4,6 @@
 keeper_pod.py says what a keeper does. The functions are pure.
 """
 
-from __future__ import annotations
-
 import inspect
 import json
 from collections.abc import Mapping, Sequence

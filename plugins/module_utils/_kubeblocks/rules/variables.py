@@ -4,8 +4,6 @@
 No message shows the value of a variable, because that could be a password. The functions are pure.
 """
 
-from __future__ import annotations
-
 import json
 import math
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
@@ -153,7 +151,7 @@ def _find_wrong_form(name: str, value: object, option: Mapping[str, Any]) -> str
     convert, form, _example = _TYPES[option["type"]]
     try:
         converted = convert(value)
-    except (TypeError, ValueError, OverflowError):
+    except TypeError, ValueError, OverflowError:
         return form
     # Python takes false for 0, which means "keep all" or "choose by yourself" to some variables.
     if option["type"] in ("int", "float") and (isinstance(value, bool) or not math.isfinite(converted)):

@@ -5,8 +5,6 @@ The passwords of these accounts are in one Secret. During a change of passwords,
 an account, under a key such as ``postgres.other``. The functions are pure.
 """
 
-from __future__ import annotations
-
 import base64
 import hashlib
 import hmac
@@ -137,7 +135,7 @@ def parse_roles(answer: MemberReport) -> dict[str, str]:
     try:
         verifiers = json.loads(answer.answers["roles"])
         return {role: str(verifiers[role]) for role in ROLES if role in verifiers}
-    except (ValueError, LookupError, TypeError, RecursionError):
+    except ValueError, LookupError, TypeError, RecursionError:
         return {}
 
 

@@ -4,8 +4,6 @@
 An argument ``backup`` is the module option of that name. The functions are pure.
 """
 
-from __future__ import annotations
-
 import json
 import math
 import re
@@ -141,7 +139,7 @@ def check_same_key(key: str, present: str, requested: str) -> list[Finding]:
         is_same_archive = before["bucket"] == after["bucket"] and before["archive"] == after["archive"]
         if not is_same_archive or before["key"] == after["key"]:
             return []
-    except (ValueError, LookupError, TypeError):
+    except ValueError, LookupError, TypeError:
         return []
     message = "the key is another one than that with which its members encrypt their backups"
     cure = "Set postgresql_backup_key_file back. Another key needs another prefix"
@@ -347,7 +345,7 @@ def describe_databases(result: Mapping[str, Any]) -> str:
             for each in databases
             if each.name not in ("template0", "template1")
         ]
-    except (LookupError, TypeError, AttributeError):
+    except LookupError, TypeError, AttributeError:
         return ""
     return f"It has the databases {', '.join(names)}"
 
@@ -393,7 +391,7 @@ def parse_archiving(answer: MemberReport) -> Archiving | None:
             error=make_line(notes.get(places.ARCHIVE_ERROR.name, "")),
             backup_error=make_line(notes.get(places.BACKUP_ERROR.name, "")),
         )
-    except (ValueError, LookupError, TypeError, AttributeError, OverflowError, RecursionError):
+    except ValueError, LookupError, TypeError, AttributeError, OverflowError, RecursionError:
         return None
 
 

@@ -4,8 +4,6 @@
 The functions are pure.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Collection, Mapping, Sequence
@@ -46,7 +44,7 @@ def parse_settings(answer: MemberReport) -> dict[str, Setting]:
             for name, (value, context, source, file, is_pending) in rows
             if re.fullmatch(r"[\w.]{1,99}", name)
         }
-    except (ValueError, LookupError, TypeError, AttributeError, RecursionError):
+    except ValueError, LookupError, TypeError, AttributeError, RecursionError:
         return {}
 
 

@@ -4,8 +4,6 @@
 Each check returns a list of findings, which is empty if all is well. The functions are pure.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Mapping, Sequence
@@ -331,7 +329,7 @@ def parse_trial(output: str) -> Trial:
         lacks, errors = ([_clean(line) for line in answer.get(name, [])[:10]] for name in ("lacks", "errors"))
         values = {str(name): str(value) for name, value in answer.get("values", {}).items()}
         return Trial(lacks, _clean(answer.get("patroni", "")), errors, values)
-    except (ValueError, LookupError, TypeError, AttributeError, RecursionError):
+    except ValueError, LookupError, TypeError, AttributeError, RecursionError:
         return Trial([f"a python3 that can run the trial ({_clean(output[-200:])})"])
 
 

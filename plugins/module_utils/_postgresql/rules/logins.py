@@ -4,8 +4,6 @@
 The functions are pure.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Mapping, Sequence
@@ -52,7 +50,7 @@ def parse_record(texts: Mapping[str, str]) -> dict[str, Login] | None:
     try:
         entries = json.loads(texts[_KEY]).items()
         return {name: _parse_login(each) for name, each in entries}
-    except (ValueError, LookupError, TypeError, AttributeError, RecursionError):
+    except ValueError, LookupError, TypeError, AttributeError, RecursionError:
         return None
 
 

@@ -4,8 +4,6 @@
 The functions are pure.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterable, Mapping, Sequence
@@ -140,7 +138,7 @@ def parse_report(pod: str, answer: MemberReport) -> Report | None:
             report = _add_guard(report, guard)
         if server:
             report = _add_server(report, server)
-    except (ValueError, LookupError, TypeError, AttributeError, OverflowError, RecursionError):
+    except ValueError, LookupError, TypeError, AttributeError, OverflowError, RecursionError:
         return None
     return replace(
         report,

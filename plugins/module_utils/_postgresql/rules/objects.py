@@ -4,8 +4,6 @@
 The functions are pure.
 """
 
-from __future__ import annotations
-
 import base64
 import json
 from collections.abc import Iterable, Mapping

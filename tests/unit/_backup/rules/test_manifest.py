@@ -1,7 +1,5 @@
 """Test which files are trusted to be manifests of this collection's backups."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import replace
 from typing import Any

@@ -1,7 +1,5 @@
 """Test which backups are deleted, by comparing all combinations of a few backups with an independent model."""
 
-from __future__ import annotations
-
 import datetime
 import itertools
 from collections.abc import Iterator, Sequence

@@ -1,7 +1,5 @@
 """Test the findings about clusters that already have a network plugin, a Cilium or a CA."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Any
 

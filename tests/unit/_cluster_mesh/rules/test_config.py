@@ -1,7 +1,5 @@
 """Test the findings about the mesh configuration in the inventory."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Test in which cluster an update of Cilium begins, for all states of three clusters."""
 
-from __future__ import annotations
-
 import itertools
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._cluster_mesh.rules.helm_values import (

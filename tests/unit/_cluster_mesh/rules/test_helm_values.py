@@ -1,7 +1,5 @@
 """Test the complete values of Cilium's chart for each minor version, and the addresses in the lists of peers."""
 
-from __future__ import annotations
-
 import json
 import random
 from dataclasses import replace

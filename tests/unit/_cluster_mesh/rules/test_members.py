@@ -1,7 +1,5 @@
 """Test the findings that compare the mesh configuration with the networks and nodes of the clusters."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Any
 

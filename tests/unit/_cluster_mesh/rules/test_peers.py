@@ -3,8 +3,6 @@
 Entries of members of the mesh are restored later, and other entries are not.
 """
 
-from __future__ import annotations
-
 import itertools
 
 import pytest

@@ -1,7 +1,5 @@
 """Test how the state of each connection in a mesh is derived from the output of its agents and of kvstoremesh."""
 
-from __future__ import annotations
-
 import copy
 import datetime
 import math

@@ -1,7 +1,5 @@
 """Test the addresses of members, their order for clients, wrong addresses, and the rendered endpoints."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Test which member of an etcd saves a snapshot, and whether it has room for that."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 import pytest

@@ -1,7 +1,5 @@
 """Test how results and errors of etcdctl and etcdutl are parsed from output as the programs print it."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

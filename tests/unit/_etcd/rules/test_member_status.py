@@ -1,7 +1,5 @@
 """Test how the answers of etcdctl about one member are parsed, in the forms of etcd 3.5 and 3.6."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

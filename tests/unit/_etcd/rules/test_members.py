@@ -1,7 +1,5 @@
 """Test the problems of etcd members and the phases of their Pods, with tables of cases and against a model."""
 
-from __future__ import annotations
-
 import itertools
 import json
 from collections.abc import Sequence

@@ -3,8 +3,6 @@
 The model removes each failure domain in turn, and counts the other members.
 """
 
-from __future__ import annotations
-
 import itertools
 import random
 from collections import Counter

@@ -1,7 +1,5 @@
 """Test the findings about placements, and compare losses and suggested changes with a search by brute force."""
 
-from __future__ import annotations
-
 import itertools
 from collections.abc import Callable
 

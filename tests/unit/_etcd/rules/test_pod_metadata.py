@@ -1,7 +1,5 @@
 """Test that the Cluster of an etcd carries the user's labels and annotations, beside those of other programs."""
 
-from __future__ import annotations
-
 from copy import deepcopy
 from typing import Any
 

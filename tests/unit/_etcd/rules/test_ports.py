@@ -1,7 +1,5 @@
 """Test which NetworkPolicies leave the port of KubeBlocks' agent open."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

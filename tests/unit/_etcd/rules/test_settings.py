@@ -1,7 +1,5 @@
 """Test the settings of etcd for any distance between its members, against etcd's own limits and advice."""
 
-from __future__ import annotations
-
 import itertools
 
 import pytest

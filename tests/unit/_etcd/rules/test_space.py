@@ -1,7 +1,5 @@
 """Test how the share of its quota that an etcd uses is derived from its metrics."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """Test which versions of etcd can follow each other, against etcd's own rules."""
 
-from __future__ import annotations
-
 import pytest
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.rules.versions import (

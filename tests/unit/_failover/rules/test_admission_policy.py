@@ -3,8 +3,6 @@
 tests/integration/test_admission_policy.py tests which requests are denied.
 """
 
-from __future__ import annotations
-
 import itertools
 import json
 import re

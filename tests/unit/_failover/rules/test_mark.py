@@ -1,7 +1,5 @@
 """Test each refusal to mark contexts, and its message."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -4,8 +4,6 @@ That implementation is called the model. It uses numbers where the rules use nam
 counterexample.
 """
 
-from __future__ import annotations
-
 import itertools
 import random
 from collections import Counter

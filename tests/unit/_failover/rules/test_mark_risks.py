@@ -1,7 +1,5 @@
 """Test that risks are only accepted by their ids, and never all at once."""
 
-from __future__ import annotations
-
 import itertools
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._failover.rules.mark import (

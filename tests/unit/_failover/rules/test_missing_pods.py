@@ -1,7 +1,5 @@
 """Test which databases can write again after a mark, because they only lack Pods."""
 
-from __future__ import annotations
-
 import pytest
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._failover.rules.missing_pods import (

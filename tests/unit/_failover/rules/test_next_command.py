@@ -1,7 +1,5 @@
 """Test the command that is suggested after a refusal, and the name of the person who has marked a cluster."""
 
-from __future__ import annotations
-
 import json
 import shlex
 import socket

@@ -1,7 +1,5 @@
 """Test which objects in a returned context are orphans, and how they are adopted or deleted."""
 
-from __future__ import annotations
-
 import itertools
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Test the refusals of failover and failback because of contexts that stay unmarked and do not respond."""
 
-from __future__ import annotations
-
 import pytest
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._failover.rules.other_contexts import (

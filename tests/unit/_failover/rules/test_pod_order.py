@@ -1,7 +1,5 @@
 """Test in which order the operator replaces Pods while a context is marked."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """Test the states of members in a context that has returned."""
 
-from __future__ import annotations
-
 import itertools
 from functools import partial
 

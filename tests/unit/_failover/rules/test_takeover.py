@@ -1,7 +1,5 @@
 """Test which databases a new control plane may take over, compared with what its operator would do."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping, Sequence
 from itertools import permutations, product

@@ -1,7 +1,5 @@
 """Test each refusal to unmark contexts, and its message."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import replace
 from typing import Any

@@ -1,7 +1,5 @@
 """Test how the output of the script that runs in the members' Pods is parsed and merged."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Test the verdicts on contexts and the state of a quorum, with tables and against models of all small cases."""
 
-from __future__ import annotations
-
 import itertools
 import math
 import random
@@ -67,7 +65,7 @@ CASES: dict[str, tuple[list[Sample], str]] = {
     "dead": (make_samples(**ALL_DOWN), Health.DEAD),
     "dead, one sample too few": (make_samples(4, 20.0, **ALL_DOWN), Health.UNKNOWN),
     "dead, one second too short": (make_samples(5, 14.75, **ALL_DOWN), Health.UNKNOWN),
-    "dead, but one vantage reaches a member": (make_samples(**ALL_DOWN | {"k8s_3": (N, Y)}), Health.API_DOWN),
+    "dead, but one vantage reaches a member": (make_samples(**{**ALL_DOWN, "k8s_3": (N, Y)}), Health.API_DOWN),
     "dead, then a member responds": ([*make_samples(5, **ALL_DOWN), make_sample(75, **ONLY_API_DOWN)], Health.UNKNOWN),
     "alive, then dead in one sample": ([*make_samples(5, **ALL_UP), make_sample(75, **ALL_DOWN)], Health.UNKNOWN),
     "only the API is down": (make_samples(**ONLY_API_DOWN), Health.API_DOWN),
@@ -77,18 +75,18 @@ CASES: dict[str, tuple[list[Sample], str]] = {
         Health.UNKNOWN,
     ),
     "the view of the context itself is ignored": (
-        make_samples(isolated=B, **ALL_UP | {"k8s_2": (Y, Y), "k8s_3": (Y, Y)}),
+        make_samples(isolated=B, **{**ALL_UP, "k8s_2": (Y, Y), "k8s_3": (Y, Y)}),
         Health.ALIVE,
     ),
-    "an isolated vantage is ignored": (make_samples(isolated=A, **ALL_UP | {"k8s_1": (N, N)}), Health.ALIVE),
+    "an isolated vantage is ignored": (make_samples(isolated=A, **{**ALL_UP, "k8s_1": (N, N)}), Health.ALIVE),
     "only the members are down": (make_samples(**ONLY_MEMBERS_DOWN), Health.DATA_DOWN),
-    "the members reach only themselves": (make_samples(**ONLY_MEMBERS_DOWN | {"k8s_2": (Y, Y)}), Health.DATA_DOWN),
-    "the vantages disagree about the API": (make_samples(**ALL_UP | {"control": (N, U)}), Health.UNKNOWN),
+    "the members reach only themselves": (make_samples(**{**ONLY_MEMBERS_DOWN, "k8s_2": (Y, Y)}), Health.DATA_DOWN),
+    "the vantages disagree about the API": (make_samples(**{**ALL_UP, "control": (N, U)}), Health.UNKNOWN),
     "only this host and the control plane may reach the API": (
-        make_samples(**ALL_UP | {"k8s_1": (N, Y), "k8s_3": (N, Y)}),
+        make_samples(**{**ALL_UP, "k8s_1": (N, Y), "k8s_3": (N, Y)}),
         Health.ALIVE,
     ),
-    "the vantages disagree about the members": (make_samples(**ALL_UP | {"k8s_1": (Y, N)}), Health.UNKNOWN),
+    "the vantages disagree about the members": (make_samples(**{**ALL_UP, "k8s_1": (Y, N)}), Health.UNKNOWN),
     "only this host checked the API": (make_samples(host=(N, U), k8s_1=(U, N), k8s_3=(U, N)), Health.UNKNOWN),
     "down from two vantages, but from others in each sample": (
         [

@@ -1,7 +1,5 @@
 """Test for all small cases when something that data planes return may be written to other clusters."""
 
-from __future__ import annotations
-
 from itertools import product
 
 import pytest

@@ -1,7 +1,5 @@
 """Test the checks of the identities of clusters, and how their failure domains are found."""
 
-from __future__ import annotations
-
 import itertools
 from collections.abc import Callable
 from typing import Any

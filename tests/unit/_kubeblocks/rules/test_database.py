@@ -1,7 +1,5 @@
 """Test which Services exist only in the context of their member, and to which Pod a volume belongs."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """Test how Clusters that were deleted while a context was marked are recognised, and what follows from them."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """Test which member leads next, in single cases with their messages, and in all small cases against a model."""
 
-from __future__ import annotations
-
 import itertools
 from collections.abc import Sequence
 

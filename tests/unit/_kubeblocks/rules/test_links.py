@@ -1,7 +1,5 @@
 """Test where links lead, and what ``status`` says about them."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

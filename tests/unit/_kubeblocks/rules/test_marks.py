@@ -1,7 +1,5 @@
 """Test the differences between the record of marks and the operator, and the rules for stand-in Services."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

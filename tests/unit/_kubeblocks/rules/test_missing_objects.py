@@ -1,7 +1,5 @@
 """Test which objects are copied to a new cluster because the operator created them only in the other clusters."""
 
-from __future__ import annotations
-
 import re
 from typing import Any
 

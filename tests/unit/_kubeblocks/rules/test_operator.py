@@ -1,7 +1,5 @@
 """Test the marks in the operator's Deployments, and the progress of the operator's rollout."""
 
-from __future__ import annotations
-
 import base64
 from pathlib import Path
 from typing import Any

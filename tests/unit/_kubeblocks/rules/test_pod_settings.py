@@ -1,7 +1,5 @@
 """Test which settings temporary Pods take from the operator's Pods and from the user."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """Test the quorum of a database with a coordinator, against a model that writes while both have a majority."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Sequence
 from itertools import combinations_with_replacement, product
 

@@ -1,7 +1,5 @@
 """Test the next step of a roll, for all states of three members."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from itertools import product
 

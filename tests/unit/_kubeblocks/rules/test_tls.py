@@ -1,7 +1,5 @@
 """Test the order of the steps that change certificates, against a model of programs that load them at any time."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import fields, replace
 from itertools import product

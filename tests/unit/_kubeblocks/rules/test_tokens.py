@@ -1,7 +1,5 @@
 """Test the findings about the operator's tokens."""
 
-from __future__ import annotations
-
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._findings.finding import Finding, Severity
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.tokens import (
     check_operator_tokens,

@@ -1,7 +1,5 @@
 """Test the rules for the backups of a PostgreSQL: options, changes of the store, restores and status."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import replace
 from typing import Any
@@ -114,7 +112,7 @@ def test_change_of_the_store_is_shown_and_its_risks_name_one_database(
     before: Setup, after: Setup, risks: list[str]
 ) -> None:
     ids = [each.id.removeprefix("postgresql.") for each in check_store_changes("pg/db", before, after)]
-    assert len(ids) == len(risks) and all(map(str.startswith, ids, risks))
+    assert all(map(str.startswith, ids, risks, strict=True))
     assert describe_store_changes(before, after)
     assert not describe_store_changes(after, after) and not check_store_changes("pg/db", after, after)
 

@@ -1,7 +1,5 @@
 """Test when a member of a PostgreSQL may lose its data, how it is repaired, and when it needs a restart."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from itertools import product
 from typing import Any

@@ -1,7 +1,5 @@
 """Test the checks that refuse the options, image or coordinator of a PostgreSQL, and how settings change."""
 
-from __future__ import annotations
-
 import ast
 import json
 import re
@@ -124,7 +122,7 @@ INVALID_PARAMETERS: list[tuple[dict[Any, Any], str]] = [
     # For any parameter of recovery, Patroni would drop the restore_command that the election relies on.
     ({"recovery_min_apply_delay": "1h"}, "this collection or Patroni sets it"),
     ({"archive_cleanup_command": "true"}, "this collection or Patroni sets it"),
-    ({"promote_trigger_file": "/tmp/promote"}, "this collection or Patroni sets it"),
+    ({"promote_trigger_file": "/run/promote"}, "this collection or Patroni sets it"),
     ({"recovery_target_timeline": "latest"}, "this collection or Patroni sets it"),
     ({"primary_slot_name": "one"}, "this collection or Patroni sets it"),
     ({"archive_command": "/bin/true\n"}, "line break"),
@@ -283,7 +281,11 @@ def test_patch_keeps_a_pause_and_removes_parameters() -> None:
 
 @pytest.mark.parametrize("name", ["callbacks", "recovery_conf", "custom_conf", "create_replica_methods", "pg_ident"])
 def test_patch_removes_what_can_run_programs(name: str) -> None:
-    observed = SETUP.settings | {"standby_cluster": {}, "slots": {"cdc": {"type": "physical"}}, "empty": None}
+    observed: dict[str, Any] = SETUP.settings | {
+        "standby_cluster": {},
+        "slots": {"cdc": {"type": "physical"}},
+        "empty": None,
+    }
     observed["postgresql"][name] = {"on_start": "id"}
     assert make_patch(observed, SETUP.settings) == {"standby_cluster": None, "empty": None, "postgresql": {name: None}}
     assert list_foreign_settings(observed) == ["empty", f"postgresql.{name}", "standby_cluster"]

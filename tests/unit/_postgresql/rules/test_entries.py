@@ -1,7 +1,5 @@
 """Test the rules for users, SQL databases, slots, extensions and the members' own passwords."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

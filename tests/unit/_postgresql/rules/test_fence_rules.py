@@ -1,7 +1,5 @@
 """Test the rules that decide when the old member in a replaced cluster can be fenced."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 import pytest

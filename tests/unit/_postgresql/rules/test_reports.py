@@ -1,7 +1,5 @@
 """Test how the reports of a PostgreSQL's members are parsed, and which findings and offers follow from them."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import replace
 from typing import Any

@@ -3,8 +3,6 @@
 Patroni stores any JSON there, so a setting can have any type.
 """
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

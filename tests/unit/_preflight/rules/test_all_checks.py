@@ -1,7 +1,5 @@
 """Test all checks of preflight together, the order of the findings, and the failure of an invalid inventory."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Any, cast
 

@@ -1,7 +1,5 @@
 """Test the findings about a single cluster, the inventory and the tools, and which of them can be accepted."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import partial
 from typing import Any

@@ -1,7 +1,5 @@
 """Test preflight's checks of versions, networks, clocks, expiry, chart values and orphans."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 import pytest

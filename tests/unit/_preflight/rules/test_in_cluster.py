@@ -1,7 +1,5 @@
 """Test the checks of the results from inside the clusters, and how the logs of the probe Pods are parsed."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 import pytest

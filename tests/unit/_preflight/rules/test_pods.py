@@ -1,7 +1,5 @@
 """Test whether namespaces accept the Pods of the operator and the members, and which NetworkPolicies isolate them."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """Test the findings about Helm releases, and about a KubeBlocks that is installed already."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Test which nodes accept a Pod, and how many resources all Pods need together."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """Test the first line of ``status``, its table, and when it ends with an error."""
 
-from __future__ import annotations
-
 import re
 import time
 from collections.abc import Sequence

@@ -1,7 +1,5 @@
 """Test in which clusters ``uninstall`` deletes, and what it deletes."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from itertools import product
 from typing import Any

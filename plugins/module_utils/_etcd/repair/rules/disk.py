@@ -5,8 +5,6 @@ etcd writes its member ID and cluster ID into the beginning of each file of its 
 known even if etcd cannot start, and they decide whether the data may be deleted. The functions are pure.
 """
 
-from __future__ import annotations
-
 import base64
 import binascii
 from collections.abc import Iterable, Iterator, Mapping
@@ -55,7 +53,7 @@ def parse_disk(text: str, pod: str) -> Disk | None:
         return Disk(peer_url, peers, lines["data-dir"], may_join)
     try:
         member_id, cluster_id = read_wal_identity(base64.b64decode(lines["wal"], validate=True))
-    except (ValueError, LookupError, binascii.Error):
+    except ValueError, LookupError, binascii.Error:
         return None
     return Disk(peer_url, peers, lines["data-dir"], may_join, member_id, cluster_id)
 

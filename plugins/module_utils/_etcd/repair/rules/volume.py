@@ -4,8 +4,6 @@
 The functions are pure.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from ...._kubeblocks.rules.quorum import quorum

@@ -3,8 +3,6 @@
 tests/etcd/test_repair.py reads real WAL files.
 """
 
-from __future__ import annotations
-
 import base64
 from dataclasses import replace
 

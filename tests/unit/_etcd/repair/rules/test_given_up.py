@@ -1,7 +1,5 @@
 """Test for all combinations of facts when a member that was given up may start with its old data."""
 
-from __future__ import annotations
-
 import itertools
 
 import pytest

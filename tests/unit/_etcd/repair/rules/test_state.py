@@ -1,7 +1,5 @@
 """Test how a repair finds what is wrong with single members of an etcd, and the messages about them."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Any
 

@@ -5,8 +5,6 @@ by search which etcds can be repaired with them. After each step the rules see a
 that was killed there.
 """
 
-from __future__ import annotations
-
 import itertools
 from collections import defaultdict
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """Test that the volume of a member is only deleted if the other members have all writes."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from itertools import product
 

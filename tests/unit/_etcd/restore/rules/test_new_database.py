@@ -1,7 +1,5 @@
 """Test into which databases a backup of etcd may be restored."""
 
-from __future__ import annotations
-
 import pytest
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.restore.rules.new_database import (

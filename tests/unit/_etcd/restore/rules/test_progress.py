@@ -1,7 +1,5 @@
 """Test the steps of a restore of etcd, also after an interruption at any of them."""
 
-from __future__ import annotations
-
 import pytest
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._etcd.restore.rules.progress import (

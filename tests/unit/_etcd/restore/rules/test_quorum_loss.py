@@ -1,7 +1,5 @@
 """Test when an etcd may be continued from one member, by comparing all combinations with an independent model."""
 
-from __future__ import annotations
-
 import itertools
 from collections.abc import Sequence
 from dataclasses import replace
