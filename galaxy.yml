@@ -17,7 +17,7 @@ tags:
   - infrastructure
   - tools
 dependencies:
-  kubernetes.core: ">=6.2.0"
+  kubernetes.core: ">=6.6.0"
 build_ignore:
   - ".*"
   - "*.egg-info"

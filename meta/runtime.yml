@@ -1,7 +1,8 @@
 ---
-requires_ansible: ">=2.19.0"
+requires_ansible: ">=2.22.0"
 action_groups:
   kubeblocks:
+    - applied_objects
     - cluster_role_replica
     - cluster_takeover
     - context_health_info
@@ -28,7 +29,6 @@ action_groups:
     - mesh_peers
     - mesh_plan_info
     - metallb_configuration
-    - object_drift_info
     - operator_contexts
     - postgresql_cluster
     - preflight_info

@@ -16,7 +16,6 @@ from lab.settings import KUBERNETES, LabError
 # Minor version of Kubernetes → its newest release in conda-forge.
 KUBERNETES_RELEASES = {"1.30": "1.30.3", "1.31": "1.31.4", "1.32": "1.32.3", "1.33": "1.33.4", "1.34": "1.34.3"}
 _HELM_RELEASES = {3: "3.19.0", 4: "4.2.0"}
-HELM = 4  # the major version that the tests use
 _KUBECTL = f"kubernetes-client =={KUBERNETES_RELEASES[KUBERNETES]}"
 
 
@@ -61,7 +60,7 @@ def kubernetes(minor: str) -> Packages:
     return Packages(f"kubernetes-{minor}", (f"kubernetes-server =={release}", f"kubernetes-node =={release}"))
 
 
-def clients(helm: int = HELM) -> Packages:
+def clients(helm: int = 4) -> Packages:
     """Return the conda-forge packages of kubectl and of this major version of helm."""
     return Packages(f"helm{helm}", (f"kubernetes-helm =={_HELM_RELEASES[helm]}", _KUBECTL))
 

@@ -266,6 +266,34 @@ requirements:
   - kubernetes >= 35 (Python package)
 """
 
+    APPLIED_OBJECTS = r"""
+options:
+  context:
+    description: Name of the context in the kubeconfig. If the task does
+      not set it, context and kubeconfig are those of its host in the group
+      C(control_plane) or C(data_plane). With O(contexts), the module fails
+      if a context leads to another cluster than the control plane has recorded.
+    type: str
+    required: true
+  kubeconfig:
+    description: Path of the kubeconfig file. Without it, E(KUBECONFIG)
+      or C(~/.kube/config) is used.
+    type: path
+  definitions:
+    description: The desired objects. Supported are Namespace, Secret, ConfigMap,
+      Service, ServiceAccount, ClusterRole, ClusterRoleBinding, CustomResourceDefinition,
+      Lease and KubeBlocks' Cluster.
+    type: list
+    elements: dict
+    required: true
+  name_control_plane:
+    description: Whether the definition of the operator's namespace gets
+      the UID of the control plane in O(contexts), as an annotation. Other
+      control planes refuse this data plane then.
+    type: bool
+    default: false
+"""
+
     CLUSTER_ROLE_REPLICA = r"""
 options:
   context:
@@ -1707,34 +1735,6 @@ options:
     default: 1.0
 """
 
-    OBJECT_DRIFT_INFO = r"""
-options:
-  context:
-    description: Name of the context in the kubeconfig. If the task does
-      not set it, context and kubeconfig are those of its host in the group
-      C(control_plane) or C(data_plane). With O(contexts), the module fails
-      if a context leads to another cluster than the control plane has recorded.
-    type: str
-    required: true
-  kubeconfig:
-    description: Path of the kubeconfig file. Without it, E(KUBECONFIG)
-      or C(~/.kube/config) is used.
-    type: path
-  definitions:
-    description: The desired objects. Supported are Namespace, Secret, ConfigMap,
-      Service, ServiceAccount, ClusterRole, ClusterRoleBinding, CustomResourceDefinition,
-      Lease and KubeBlocks' Cluster.
-    type: list
-    elements: dict
-    required: true
-  name_control_plane:
-    description: Whether the definition of the operator's namespace gets
-      the UID of the control plane in O(contexts), as an annotation. Other
-      control planes refuse this data plane then.
-    type: bool
-    default: false
-"""
-
     OPERATOR_CONTEXTS = r"""
 options:
   context:
@@ -2266,11 +2266,6 @@ options:
       on the data planes, which needs the same permissions.
     type: bool
     default: true
-  kubernetes_core_version:
-    description: Version of kubernetes.core. Only newer ones support Helm
-      4.
-    type: str
-    default: ""
   crds:
     description: File, directory or URL of KubeBlocks' CRDs. Only read if
       the control plane does not have them yet.

@@ -15,7 +15,7 @@ from typing import IO, Any
 
 import yaml
 
-from lab.build.packages import HELM, tools
+from lab.build.packages import tools
 from lab.build.store import Log
 from lab.cluster.processes import audit_log
 from lab.settings import Lab
@@ -367,7 +367,6 @@ def make_preflight_options(contexts: list[dict[str, Any]], **changed: Any) -> di
         "manage_access": True,
         "service_account": "kubeblocks-operator",
         "helm_binary": str(tools() / "helm"),
-        "kubernetes_core_version": "6.4.0" if HELM == 4 else "6.2.0",
         "crds": "",
         "charts": [],
         "load_balancer_namespace": "metallb-system",

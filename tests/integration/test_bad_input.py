@@ -14,7 +14,7 @@ from helpers.objects import create_objects
 from helpers.playbooks import AuditLog, copy_inventory, kubectl, make_contexts, run_playbook, split_kubeconfig
 from helpers.preflight import check_refusal, check_refusal_of_site
 from helpers.rbac import LAB_CHARTS
-from lab.build.packages import HELM, tools
+from lab.build.packages import tools
 from lab.inventory import CHARTS
 from lab.settings import Lab
 
@@ -131,17 +131,8 @@ def test_unsupported_helm(api_lab: Lab, tmp_path: Path) -> None:
 
     The test wraps the lab's helm in a script that reports the next major version.
     """
-    version, needed = {
-        3: (
-            "v4.0.1",
-            "The installed collection kubernetes.core does not support Helm 4, and needs helm 3.17 or newer. Install "
-            "kubernetes.core 6.4 or newer for Helm 4, or helm 3.17 or newer, below 4",
-        ),
-        4: (
-            "v5.0.1",
-            "The collection kubernetes.core needs helm 3.17 or newer, below 5. Install helm 3.17 or newer, below 5",
-        ),
-    }[HELM]
+    version = "v5.0.1"
+    needed = "The collection kubernetes.core needs helm 3.17 or newer, below 5. Install helm 3.17 or newer, below 5"
     helm = tmp_path / "helm"
     helm.write_text(f'#!/bin/sh\n[ "$1" = version ] && exec echo {version}\nexec {tools() / "helm"} "$@"\n')
     helm.chmod(0o755)

@@ -128,7 +128,7 @@ def test_context_that_changes_during_a_run(lab: Lab, tmp_path: Path, own: str, c
 def test_cluster_that_preflight_has_not_seen(lab: Lab, in_process: bool) -> None:
     """Check that a role writes nothing to a cluster that has another identity than preflight saw.
 
-    Nothing is recorded about the cluster yet. The task of kubernetes.core does not run either.
+    Nothing is recorded about the cluster yet.
     """
     seen = {"preflight_report": {"contexts": {STRANGER: {"uid": "another"}}}}
     variables = {

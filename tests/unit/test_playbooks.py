@@ -116,9 +116,7 @@ def test_site_without_preflight(tmp_path: Path) -> None:
 
 def test_kubernetes_core_only_gets_verified_clusters() -> None:
     paths = [path for path in [*ROOT.glob("roles/*/*/*.yml"), *PLAYBOOKS] if "kubernetes.core." in path.read_text()]
-    assert {str(path.relative_to(ROOT)) for path in paths} == {
-        f"roles/common/tasks/{name}.yml" for name in ("helm", "objects")
-    }
+    assert {str(path.relative_to(ROOT)) for path in paths} == {"roles/common/tasks/helm.yml"}
     for path in paths:
         (given,) = [task | task[key] for task in read_yaml(path) for key in task if key.startswith("kubernetes.core.")]
         assert all(given[key].endswith(f".identity.{key} }}}}") for key in ("kubeconfig", "context", "environment"))

@@ -27,10 +27,8 @@ from .._kube.versions import parse_minor
 from .._report import hide_secrets
 
 HELM_TIMEOUT = 60  # seconds
-_HELM_3 = ((3, 17), (4, 0))  # the lowest supported version of helm, and the first unsupported one
-_HELM_4 = ((3, 17), (5, 0))
-
-HelmVersions = tuple[tuple[int, int], tuple[int, int]]
+_OLDEST_HELM = (3, 17)
+_FIRST_UNSUPPORTED_HELM = (5, 0)
 # kubernetes.core changes nothing if the user's values equal those in Helm's newest record of the release. With this
 # additional value in the record, they never do.
 _UNFINISHED = {"kubeblocks.multicluster": "unfinished"}
@@ -43,7 +41,7 @@ class RenderedCharts:
     """Hold the manifests that helm has rendered, and the problems that occurred."""
 
     # Each problem has ``kind``, ``what`` (the program or the chart) and ``message``. The kind is helm if the program
-    # cannot be run, helm_3 or helm_4 if its version is outside that supported range, or chart.
+    # cannot be run, helm_version if its version is not supported, or chart.
     problems: list[dict[str, str]] = field(default_factory=list)
     manifests: list[str] = field(default_factory=list)  # the YAML text of each rendered chart
 
@@ -60,39 +58,27 @@ class RenderedCharts:
         return [body for text in documents if f"\nkind: {kind}\n" in f"\n{text}\n" for body in parse_yaml(text)]
 
 
-def get_supported_helm(kubernetes_core: str) -> HelmVersions:
-    """Return the range of helm versions that a version of the collection kubernetes.core supports.
-
-    The range is the lowest supported and the first unsupported version: ``((3, 17), (5, 0))`` from kubernetes.core 6.4
-    on, and ``((3, 17), (4, 0))`` before.
-    """
-    return _HELM_4 if parse_minor(kubernetes_core) >= (6, 4) else _HELM_3
-
-
 def choose_repository(repository: str, chart: str) -> str:
     """Return ``repository`` if a chart is given by its name, and "" if it is a directory, an archive or a URL."""
     return repository if re.fullmatch(r"[A-Za-z0-9][A-Za-z0-9_-]*", chart) else ""
 
 
-def render_charts(
-    helm: str, charts: Iterable[Mapping[str, Any]], namespace: str, supported: HelmVersions = _HELM_4
-) -> RenderedCharts:
+def render_charts(helm: str, charts: Iterable[Mapping[str, Any]], namespace: str) -> RenderedCharts:
     """Render charts for a namespace with ``helm template``, without contacting a cluster.
 
     ``helm`` is the name or path of the binary. Each chart has ``ref``, and optionally ``version``, ``repo``,
     ``release`` and ``values``.
 
     The result has a YAML text in ``manifests`` for each chart that was rendered. Failures are not raised, but listed in
-    its ``problems``, each with ``kind``, ``what`` and ``message``. A version of helm outside ``supported`` is such a
+    its ``problems``, each with ``kind``, ``what`` and ``message``. An unsupported version of helm is such a
     problem too, but the charts are still rendered.
     """
     if shutil.which(helm) is None:
         return RenderedCharts([{"kind": "helm", "what": helm, "message": f"{helm}: command not found"}])
     rendered = RenderedCharts()
     version = _read_helm_version(helm)
-    if not supported[0] <= parse_minor(version) < supported[1]:
-        kind = "helm_4" if supported == _HELM_4 else "helm_3"
-        rendered.problems.append({"kind": kind, "what": helm, "message": version})
+    if not _OLDEST_HELM <= parse_minor(version) < _FIRST_UNSUPPORTED_HELM:
+        rendered.problems.append({"kind": "helm_version", "what": helm, "message": version})
     for chart in charts:
         try:
             process = run_helm(_make_template_command(helm, chart, namespace), chart.get("values") or {})

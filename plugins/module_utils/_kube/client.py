@@ -337,8 +337,11 @@ class Client:
         """Return the pool of connections, which is replaced when a plugin has returned another client certificate."""
         certificate = self.configuration.cert_file
         if self._connections is None or self._connections[0] != certificate:
-            api = kubernetes_client.ApiClient(self.configuration)
-            self._connections = (certificate, api.rest_client.pool_manager)
+            pools = kubernetes_client.ApiClient(self.configuration).rest_client.pool_manager
+            # With the names of the files, urllib3 would load them again while other threads use the context.
+            files = dict.fromkeys(["ca_certs", "cert_file", "key_file"])
+            pools.connection_pool_kw.update(files, ssl_context=self.access.make_tls_context())
+            self._connections = (certificate, pools)
         return self._connections[1]
 
     def _headers(self) -> dict[str, str]:

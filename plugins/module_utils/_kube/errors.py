@@ -4,8 +4,6 @@
 import re
 from typing import Any
 
-# How OpenSSL names the extensions that it only requires in strict verification.
-_STRICT_CHECKS = ("Key Identifier", "Basic Constraints", "key usage", "path length")
 # How the client, a command in a Pod and ``query_all`` say that an answer has not come in time.
 _TIMEOUT = re.compile(r"(^|: )timeout\b|timeout after \d|timed out|no output for \d", re.IGNORECASE)
 
@@ -118,16 +116,6 @@ def suggest_certificate_fix(reason: str) -> str:
     """
     if "certificate verify failed" not in reason:
         return ""
-    if any(word in reason for word in _STRICT_CHECKS):
-        return (
-            "Python 3.13 and newer require this in the certificates of a cluster. Renew those of this cluster with a "
-            "current version of its installer, or run Ansible with Python 3.12."
-        )
-    if "unable to get issuer certificate" in reason:
-        return (
-            "The CA in the kubeconfig was signed by another one, which only Python 3.13 and newer accept. Add the "
-            "certificate of the other one to the kubeconfig."
-        )
     if "mismatch" in reason or "not valid for" in reason:
         return "Use an address or name that is in the certificate as server in the kubeconfig."
     return "Check that the kubeconfig has the CA of this cluster, and that the certificate has not expired."

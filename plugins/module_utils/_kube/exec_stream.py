@@ -6,7 +6,6 @@ The output may be binary, and larger than the memory.
 
 import json
 import math
-import ssl
 import time
 from collections.abc import Callable, Mapping
 from contextlib import suppress
@@ -34,15 +33,8 @@ def open_websocket(access: Access, url: str, headers: Mapping[str, str]) -> Any:
 
     ``url`` begins with ``http`` or ``https``. Raises the errors of the package websocket.
     """
-    configuration = access.configuration
     proxy = access.choose_proxy()
-    settings = {
-        "cert_reqs": ssl.CERT_REQUIRED if configuration.verify_ssl else ssl.CERT_NONE,
-        "ca_certs": configuration.ssl_ca_cert,
-        "certfile": configuration.cert_file,
-        "keyfile": configuration.key_file,
-        "server_hostname": configuration.tls_server_name,
-    }
+    settings = {"context": access.make_tls_context(), "server_hostname": access.configuration.tls_server_name}
     connection: Any = WebSocket(sslopt={name: value for name, value in settings.items() if value is not None})
     connection.connect(
         f"ws{url.removeprefix('http')}",

@@ -9,6 +9,7 @@ import copy
 import json
 import os
 import re
+import ssl
 import tempfile
 import threading
 from collections.abc import Iterator
@@ -294,6 +295,24 @@ class Access:
         self.configuration.proxy_headers = make_headers(proxy_basic_auth=proxy.user) if proxy and proxy.user else None
         remember_secrets([proxy.user.partition(":")[2]] if proxy else [])
         return proxy
+
+    def make_tls_context(self) -> ssl.SSLContext:
+        """Return the TLS settings with the CA and the client certificate, for requests and for commands in Pods.
+
+        As with kubectl, the chain, the dates and the name of the server's certificate are verified, and the CA may be
+        an intermediate one. Raises SSLError or OSError if a certificate or the key cannot be loaded.
+        """
+        configuration = self.configuration
+        context = ssl.create_default_context(cafile=configuration.ssl_ca_cert)
+        # Strict verification demands extensions that the CAs of older clusters lack.
+        context.verify_flags &= ~ssl.VERIFY_X509_STRICT
+        context.hostname_checks_common_name = False
+        if not configuration.verify_ssl:  # the kubeconfig has insecure-skip-tls-verify
+            context.check_hostname = False
+            context.verify_mode = ssl.CERT_NONE
+        if configuration.cert_file:
+            context.load_cert_chain(configuration.cert_file, configuration.key_file)
+        return context
 
 
 def load_access(config: ClientConfig) -> Access:

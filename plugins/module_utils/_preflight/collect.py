@@ -8,7 +8,7 @@ from typing import Any, cast
 from .._cluster_mesh.collect import NAMESPACE, is_managed, make_mesh_config
 from .._cluster_mesh.rules.helm_values import CERTGEN
 from .._contexts import Contexts
-from .._helm.releases import RenderedCharts, get_supported_helm, render_charts
+from .._helm.releases import RenderedCharts, render_charts
 from .._kube.client import Client
 from .._kube.cluster_info import get_api_endpoint, read_cluster_identity, read_in_cluster_endpoint, read_version
 from .._kube.crd_source import get_crd_version, read_crds
@@ -178,8 +178,7 @@ def render_all_charts(spec: PreflightSpec) -> dict[str, RenderedCharts]:
     if any(context.pools for context in spec.contexts):
         namespaces["data"] = spec.load_balancer_namespace
     charts = {plane: [chart for chart in spec.charts if chart.get("plane", "control") == plane] for plane in namespaces}
-    supported = get_supported_helm(spec.kubernetes_core_version)
-    return {plane: render_charts(spec.helm_binary, charts[plane], namespaces[plane], supported) for plane in namespaces}
+    return {plane: render_charts(spec.helm_binary, charts[plane], namespaces[plane]) for plane in namespaces}
 
 
 def query_all_contexts(spec: PreflightSpec, rendered: Mapping[str, RenderedCharts]) -> dict[str, ContextFacts]:

@@ -67,7 +67,6 @@ class PreflightSpec(SharedSpec):
         "Whether the roles create the operator's ServiceAccount on the data planes, which needs the same permissions.",
         default=True,
     )
-    kubernetes_core_version: str = option("Version of kubernetes.core. Only newer ones support Helm 4.", default="")
     crds: str = option(
         "File, directory or URL of KubeBlocks' CRDs. Only read if the control plane does not have them yet.", default=""
     )

@@ -85,8 +85,8 @@ class CrdSpec(OneContextSpec):
 
 
 @dataclass(frozen=True, kw_only=True)
-class DriftSpec(OneContextSpec):
-    """Hold the options of the module ``object_drift_info``."""
+class ObjectsSpec(OneContextSpec):
+    """Hold the options of the module ``applied_objects``."""
 
     NEEDS_CONTEXTS: ClassVar[bool] = False
 

@@ -3,5 +3,5 @@ galaxy_info:
   author: The kubeblocks.multicluster authors
   description: Installs the operator with access to all data planes
   license: GPL-3.0-or-later
-  min_ansible_version: "2.19"
+  min_ansible_version: "2.22"
 dependencies: [kubeblocks.multicluster.common]

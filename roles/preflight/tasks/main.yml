@@ -16,7 +16,6 @@
     experimental: "{{ kubeblocks_experimental }}"
     operator_values: "{{ control_plane_values | default(omit) }}"
     manage_access: "{{ data_plane_manage_access | default(omit) }}"
-    kubernetes_core_version: "{{ 'kubernetes.core' | kubeblocks.multicluster.collection_version }}"
     crds: "{{ kubeblocks_crds }}"
     charts: "{{ __preflight_charts }}"
     probe_image: "{{ kubeblocks_probe_image }}"

@@ -3,5 +3,5 @@ galaxy_info:
   author: The kubeblocks.multicluster authors
   description: Removes what site has created
   license: GPL-3.0-or-later
-  min_ansible_version: "2.19"
+  min_ansible_version: "2.22"
 dependencies: [kubeblocks.multicluster.common]

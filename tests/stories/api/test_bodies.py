@@ -23,6 +23,7 @@ from lab.inventory import CHARTS
 from lab.settings import Lab
 
 CLUSTER = {"namespace": "two", "name": "two"}
+ACCOUNT = {"apiVersion": "v1", "kind": "ServiceAccount", "metadata": {"namespace": "default", "name": "three"}}
 PLUGINS = ("action", "module")
 # The shortest window with long timeouts, because the machine may be busy.
 SHORT = {"window": 10.0, "samples": 3, "request_timeout": 30.0}
@@ -39,9 +40,9 @@ def make_options(lab: Lab, crds: str = "") -> dict[str, dict[str, Any]]:
     account = {"service_account": "default", "operator_namespace": "two"}
     return {
         "context_identity_info": {**data, "contexts": make_contexts(lab), "operator_namespace": "two"},
-        "object_drift_info": {
+        "applied_objects": {
             **data,
-            "definitions": [{"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": "three"}}],
+            "definitions": [ACCOUNT],
         },
         "preflight_info": {
             "contexts": make_contexts(lab),
@@ -105,6 +106,7 @@ def make_mesh_options(lab: Lab) -> dict[str, dict[str, Any]]:
 
 
 WRITERS = (
+    "applied_objects",
     "crd_bundle",
     "operator_contexts",
     "cluster_role_replica",
@@ -255,7 +257,7 @@ def undo(lab: Lab) -> None:
     delete_paths(data, f"{root}/configmaps/kubeblocks-multicluster-crds", *map(object_path, SMALL_CRDS))
     delete_paths(control, f"{root}/secrets/kubeblocks-contexts", f"{root}/configmaps/kubeblocks-multicluster-contexts")
     delete_paths(control, f"{APPS}/namespaces/two/clusters/two", f"{root}/configmaps/two-etcd-configuration")
-    delete_objects(lab, "k8s-1", POD_ROLE)
+    delete_objects(lab, "k8s-1", POD_ROLE, ACCOUNT)
     kubectl(lab, "k8s-1", "delete", "services", "-n", "two", "-l", "kubeblocks.multicluster/clients-of")
 
 

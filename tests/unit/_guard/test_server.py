@@ -3,6 +3,7 @@
 import os
 import signal
 import subprocess
+from functools import partial
 from pathlib import Path
 
 import pytest
@@ -21,7 +22,9 @@ def test_only_a_child_of_the_postmaster_is_woken(
     """
     monkeypatch.setattr(places, "PROCESSES", tmp_path)  # hides the servers of other tests
     monkeypatch.setattr(server, "read_pid_file", lambda: [str(os.getpid() if is_child else os.getppid())])
-    with subprocess.Popen(["postgres: db startup"], executable="cat", stdin=subprocess.PIPE) as process:
+    heed_signal = partial(signal.signal, signal.SIGHUP, signal.SIG_DFL)  # under nohup, cat would ignore it
+    title = "postgres: db startup"
+    with subprocess.Popen([title], executable="cat", stdin=subprocess.PIPE, preexec_fn=heed_signal) as process:  # noqa: PLW1509
         (tmp_path / str(process.pid)).symlink_to(f"/proc/{process.pid}")
         wait_until(lambda: places.find_processes("startup"), "the process has its title")
         server.connect_at_once()

@@ -218,11 +218,7 @@ def test_a_cluster_can_return_anything() -> None:
 
 # Reason of OpenSSL → what the advice is about.
 CERTIFICATE_REASONS = {
-    "certificate verify failed: Missing Authority Key Identifier (_ssl.c:1028)": "Python 3.12",
-    "certificate verify failed: Basic Constraints of CA cert not marked critical (_ssl.c:1028)": "Python 3.12",
-    "certificate verify failed: CA cert does not include key usage extension (_ssl.c:1028)": "Python 3.12",
     "certificate verify failed: unable to get local issuer certificate (_ssl.c:1028)": "the CA of this cluster",
-    "certificate verify failed: unable to get issuer certificate (_ssl.c:992)": "Add the certificate of the other one",
     "certificate verify failed: certificate has expired (_ssl.c:1028)": "has not expired",
     "certificate verify failed: IP address mismatch, certificate is not valid for '10.0.0.1'. (_ssl.c:1028)": "server",
     "Connection refused": "",

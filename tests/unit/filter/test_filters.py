@@ -1,16 +1,13 @@
 """Test the filters: the contexts from the inventory, and the permissions of the operator and of this collection."""
 
 import itertools
-import re
 from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
 import pytest
-import yaml
 from ansible.errors import AnsibleFilterError
 
-from ansible_collections.kubeblocks.multicluster.plugins.filter.collection_version import collection_version
 from ansible_collections.kubeblocks.multicluster.plugins.filter.contexts import FilterModule as ContextsFilter
 from ansible_collections.kubeblocks.multicluster.plugins.filter.contexts import contexts
 from ansible_collections.kubeblocks.multicluster.plugins.filter.helm_error import FilterModule as HelmFilter
@@ -206,10 +203,3 @@ def test_permissions_by_namespace() -> None:
         kind: {each.namespace for each in control if each.resource == kind} for kind in ("secrets", "leases")
     }
     assert namespaces_of == {"secrets": {"kb-system", "a", "b"}, "leases": {"kb-system"}}
-
-
-def test_versions_of_collections() -> None:
-    installed = collection_version("kubernetes.core")
-    assert re.fullmatch(r"\d+\.\d+\.\d+", installed)
-    assert collection_version("kubeblocks.multicluster") == yaml.safe_load((ROOT / "galaxy.yml").read_text())["version"]
-    assert collection_version("none.such") == ""

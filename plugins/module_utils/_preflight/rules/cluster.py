@@ -223,21 +223,11 @@ def _is_loopback(server: str) -> bool:
     return address.is_loopback or address.is_unspecified
 
 
-# Kind of problem → what is supported, and what to install.
-_SUPPORTED_HELM = {
-    "helm_3": (
-        "the installed collection kubernetes.core does not support Helm 4, and needs helm 3.17 or newer",
-        "kubernetes.core 6.4 or newer for Helm 4, or helm 3.17 or newer, below 4",
-    ),
-    "helm_4": ("the collection kubernetes.core needs helm 3.17 or newer, below 5", "helm 3.17 or newer, below 5"),
-}
-
-
 def check_tools(problems: Iterable[Mapping[str, str]]) -> list[Finding]:
     """Turn each problem with helm, a chart or the CRDs into a failure with the subject ``ansible host``.
 
-    A problem has ``kind``, ``what`` and ``message``. The kind is ``helm`` if helm cannot be run, ``helm_3`` or
-    ``helm_4`` if its version is not supported, ``crds`` if they cannot be read, and ``chart`` if one cannot be found.
+    A problem has ``kind``, ``what`` and ``message``. The kind is ``helm`` if helm cannot be run, ``helm_version``
+    if its version is not supported, ``crds`` if they cannot be read, and ``chart`` if one cannot be found.
     """
     findings = []
     for problem in problems:
@@ -251,15 +241,14 @@ def check_tools(problems: Iterable[Mapping[str, str]]) -> list[Finding]:
                     "Install helm 3.17 or newer on this host, or set kubeblocks_helm_binary to its path",
                 )
             )
-        elif problem["kind"] in _SUPPORTED_HELM:
-            reason, versions = _SUPPORTED_HELM[problem["kind"]]
+        elif problem["kind"] == "helm_version":
             findings.append(
                 Finding(
                     "helm.version",
                     "ansible host",
                     f"{problem['what']} is {problem['message']}",
-                    reason,
-                    f"Install {versions}, or set kubeblocks_helm_binary to the path of such a helm",
+                    "the collection kubernetes.core needs helm 3.17 or newer, below 5",
+                    "Install helm 3.17 or newer, below 5, or set kubeblocks_helm_binary to the path of such a helm",
                 )
             )
         elif problem["kind"] == "crds":

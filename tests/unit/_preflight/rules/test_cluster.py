@@ -185,7 +185,7 @@ CASES: dict[str, tuple[Callable[[], list[Finding]], Summary]] = {
     "server: empty": (lambda: check_server(A, ""), []),
     "tools: none": (lambda: check_tools([]), []),
     "tools: helm version": (
-        lambda: check_tools([{"kind": "helm_3", "what": "helm", "message": "v4.0.1"}]),
+        lambda: check_tools([{"kind": "helm_version", "what": "helm", "message": "v5.0.1"}]),
         [("helm.version", "ansible host", Severity.FAIL)],
     ),
     "tools: no helm": (
