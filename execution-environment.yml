@@ -4,13 +4,13 @@
 version: 3
 images:
   base_image:
-    name: quay.io/centos/centos:stream9
+    name: quay.io/fedora/fedora:latest
 dependencies:
   python_interpreter:
-    package_system: python3.12
-    python_path: /usr/bin/python3.12
+    package_system: python3.15
+    python_path: /usr/bin/python3.15
   ansible_core:
-    package_pip: ansible-core>=2.19
+    package_pip: ansible-core>=2.22
   ansible_runner:
     package_pip: ansible-runner
   galaxy:

@@ -4,7 +4,8 @@ releases:
   0.1.0:
     changes:
       release_summary: >-
-        The first version. It runs PostgreSQL and etcd across several Kubernetes clusters, with KubeBlocks 1.0.
+        The first version. It runs PostgreSQL and etcd across several Kubernetes clusters, with KubeBlocks 1.0. It
+        needs Python 3.15 and ansible-core 2.22.
       major_changes:
         - PostgreSQL 14 and 18 with a member in each of three clusters. It fails over by itself when a cluster is lost.
           Each commit and each election needs two of the three members. Applications use one local address, also with

@@ -52,17 +52,21 @@ prepare() {
   # The same paths as on this machine, because the names of builds depend on them.
   rm -rf "$root/srv/demo"
   git clone --quiet . "$root/srv/demo"
-  inside "$root" env HOME=/root make -C /srv/demo setup
+  # Debian has no Python that is new enough, so the machine gets a copy of this one.
+  python=$(python3 -c 'import sys; print(sys.base_prefix)')
+  mkdir -p "$root$python"
+  cp --archive "$python/." "$root$python"
+  inside "$root" env HOME=/root make -C /srv/demo setup PYTHON="$python/bin/python3"
   mkdir -p "$root$cache"
   cp --archive "$cache/programs" "$cache/crds" "$root$cache/"
-  inside "$root" env HOME=/root make -C /srv/demo build
+  inside "$root" env HOME=/root /srv/demo/.venv/bin/lab build --demo
 }
 
 write_service() {
   cat >"$root/srv/run.sh" <<SCRIPT
 # The kubelet wants to know the clock speed, which this kernel does not report.
 (cat /proc/cpuinfo; echo "cpu MHz : 2000.000") >/run/cpuinfo && mount --bind /run/cpuinfo /proc/cpuinfo
-. /etc/os-release && echo "\$PRETTY_NAME, \$(uname -r), \$(stat -f -c %T /sys/fs/cgroup), \$(python3 --version)"
+. /etc/os-release && echo "\$PRETTY_NAME, \$(uname -r), \$(stat -f -c %T /sys/fs/cgroup), \$(/srv/demo/.venv/bin/python --version)"
 cd /srv/demo
 ${as_user:+runuser -u user -- sudo }make demo
 echo "make demo: exit code \$?"

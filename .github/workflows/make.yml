@@ -38,6 +38,7 @@ jobs:
         with:
           fetch-depth: 0  # the table of stories names earlier commits
           persist-credentials: false
+      - uses: actions/setup-python@v6  # reads .python-version
       - run: make ${{ inputs.arguments }}
       - if: always()
         uses: actions/upload-artifact@v6

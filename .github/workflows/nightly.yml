@@ -15,6 +15,7 @@ jobs:
       - uses: actions/checkout@v6
         with:
           persist-credentials: false
+      - uses: actions/setup-python@v6  # reads .python-version
       - run: make setup
       - id: list
         run: echo "stories=$(make longer MORE=--list)" >>"$GITHUB_OUTPUT"

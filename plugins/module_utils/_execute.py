@@ -24,7 +24,7 @@ from ._spec.shared import OneContextSpec, SharedSpec
 
 MISSING_LIBRARY = (
     "this needs the Python package kubernetes (35 or newer) where the task runs: {problem}. "
-    "Install it for that Python, for example: pip install 'kubernetes>=35,!=36.0.0,!=36.0.1'"
+    "Install it for that Python, for example: pip install 'kubernetes>=37'"
 )
 OUTPUT = "output_lines"  # in the result of another process, for the action to display
 RunFunction = Callable[[Module[Any]], dict[str, Any]]

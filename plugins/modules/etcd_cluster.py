@@ -52,7 +52,7 @@ EXAMPLES = r"""
 """
 
 RETURN = r"""
-finished:
+succeeded:
   description: The databases that are as requested now, as namespace/name. The other results are those of the last one.
   returned: with O(entries)
   type: list

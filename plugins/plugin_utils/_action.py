@@ -196,7 +196,7 @@ class ForEachDatabase(InProcess):
         """Run the module for each database in the option ``entries``, also after a failure, and join the results.
 
         The databases are read side by side, and those that need a change are then run one after the other. The result
-        has their names in ``finished`` and ``unfinished``, as ``namespace/name``. Without ``entries``, the module
+        has their names in ``succeeded`` and ``unfinished``, as ``namespace/name``. Without ``entries``, the module
         simply runs once. Raises AnsibleActionFail for ``entries`` in an async task.
         """
         entries = self._task.args.get("entries")
@@ -283,7 +283,7 @@ def _describe_outcome(result: Mapping[str, Any]) -> str:
 def _join_databases(results: Mapping[str, dict[str, Any]]) -> dict[str, Any]:
     """Merge the results of several databases, which are by ``namespace/name``, into the result of the task.
 
-    It lists the databases that have failed as ``unfinished``, and the others as ``finished``. It is ``changed`` if any
+    It lists the databases that have failed as ``unfinished``, and the others as ``succeeded``. It is ``changed`` if any
     is, and has all diffs and warnings. If any has failed, it fails with all their messages, and its other keys come
     from the failed results alone. For those keys, the last result wins.
     """
@@ -292,7 +292,7 @@ def _join_databases(results: Mapping[str, dict[str, Any]]) -> dict[str, Any]:
     joined["changed"] = any(result["changed"] for result in results.values())
     joined["diff"] = join_results(*results.values())["diff"]
     joined["warnings"] = [text for result in results.values() for text in result.get("warnings", [])]
-    joined["finished"] = [key for key in results if key not in failures]
+    joined["succeeded"] = [key for key in results if key not in failures]
     joined["unfinished"] = list(failures)
     if failures:
         joined["msg"] = "\n".join(result["msg"] for result in failures.values())

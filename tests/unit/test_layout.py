@@ -79,3 +79,8 @@ def test_imports_only_from_lower_layers_and_without_cycles(path: Path) -> None:
 @pytest.mark.parametrize("path", [path for path in FILES if "rules" in path.parts], ids=lambda path: path.stem)
 def test_rules_do_not_import_the_client(path: Path) -> None:
     assert CLIENT not in get_all_imports(path)
+
+
+@pytest.mark.parametrize("path", ["_kubeblocks/keeper_pod.py", "_cluster_mesh/connectivity_pod.py"])
+def test_programs_of_pods_have_the_syntax_of_an_older_python(path: str) -> None:
+    ast.parse((PLUGINS / "module_utils" / path).read_text(), feature_version=(3, 10))

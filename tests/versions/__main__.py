@@ -8,22 +8,22 @@ Run: make versions
 
 import datetime
 import json
-import os
+import platform
 import re
 import subprocess
 import sys
+import sysconfig
 import time
 from dataclasses import dataclass
+from importlib.metadata import version
 from pathlib import Path
-from typing import Any
 
-from helpers.playbooks import ROOT, TREE, PlaybookResult, make_environment
+from helpers.playbooks import BIN, ROOT, PlaybookResult, make_environment
 from lab import faults, lifecycle
 from lab.build import kubernetes
 from lab.build.packages import clients
 from lab.build.store import Log
 from lab.settings import Lab, LabError, all_labs
-from versions.pythons import Environment, create_environment, read_packages
 
 PAGE, ROWS = ROOT / "docs" / "reference" / "versions.md", Path(__file__).parent / "rows.jsonl"
 BEGIN, END = "<!-- rows: made by make versions -->", "<!-- end of rows -->"
@@ -34,19 +34,13 @@ _OTHER_PROJECTS = ("kubernetes.core",)
 
 @dataclass(frozen=True)
 class Combination:
-    """Name the versions of Python, Helm and Kubernetes that are tested together."""
+    """Name the versions of Helm and Kubernetes that are tested together."""
 
-    python: str
     helm: int  # the major version
     kubernetes: str
 
 
-COMBINATIONS = (
-    Combination("3.11", 3, "1.30"),
-    Combination("3.12", 4, "1.34"),
-    Combination("3.13", 4, "1.35"),
-    Combination("3.14", 4, "1.37"),
-)
+COMBINATIONS = (Combination(3, "1.30"), Combination(4, "1.34"), Combination(4, "1.35"), Combination(4, "1.37"))
 Row = dict[str, str]
 
 
@@ -62,16 +56,15 @@ def main() -> int:
 
     try:
         for combination in COMBINATIONS:
-            environment = create_environment(combination.python, log)
-            versions = read_versions(combination, environment)
+            versions = read_versions(combination)
             if any(versions.items() <= row.items() for row in read_rows()):
-                log(f"Python {combination.python}: tested before with the same versions")
+                log(f"Kubernetes {combination.kubernetes}: tested before with the same versions")
                 continue
-            log("testing " + ", ".join(f"{name} {version}" for name, version in versions.items()))
-            run_playbooks(combination, environment, log)
+            log("testing " + ", ".join(f"{name} {number}" for name, number in versions.items()))
+            run_playbooks(combination, log)
             row = {"date": str(datetime.date.today()), **versions}
-            others = [known for known in read_rows() if known["Python"] != combination.python]
-            rows = sorted([*others, row], key=lambda known: [*map(int, known["Python"].split("."))])
+            others = [each for each in read_rows() if not each["Kubernetes"].startswith(combination.kubernetes)]
+            rows = sorted([*others, row], key=lambda known: [*map(int, known["Kubernetes"].split("."))])
             ROWS.write_text("".join(json.dumps(known) + "\n" for known in rows))
             update_page()
     except LabError as error:
@@ -81,31 +74,31 @@ def main() -> int:
     return 0
 
 
-def read_versions(combination: Combination, environment: Environment) -> Row:
+def read_versions(combination: Combination) -> Row:
     """Return the exact versions of a combination, by the names of the table's columns.
 
     These are Python, ansible, ansible-core, kubernetes.core, the Python package kubernetes, Helm and Kubernetes. Helm
     is installed if it is missing.
     """
-    packages = read_packages(environment)
     packages_of_helm = clients(combination.helm)
     packages_of_helm.install(lambda _text: None)
     helm = subprocess.run(
         [packages_of_helm.programs / "helm", "version", "--short"], capture_output=True, text=True, check=True
     )
-    manifest = json.loads((environment.library / "ansible_collections/kubernetes/core/MANIFEST.json").read_text())
+    library = Path(sysconfig.get_path("purelib"))
+    manifest = json.loads((library / "ansible_collections/kubernetes/core/MANIFEST.json").read_text())
     return {
-        "Python": combination.python,
-        "ansible": packages["ansible"],
-        "ansible-core": packages["ansible-core"],
+        "Python": platform.python_version(),
+        "ansible": version("ansible"),
+        "ansible-core": version("ansible-core"),
         "kubernetes.core": manifest["collection_info"]["version"],
-        "kubernetes": packages["kubernetes"],
+        "kubernetes": version("kubernetes"),
         "Helm": helm.stdout.strip().removeprefix("v").partition("+")[0],
         "Kubernetes": kubernetes.release(combination.kubernetes),
     }
 
 
-def run_playbooks(combination: Combination, environment: Environment, log: Log) -> None:
+def run_playbooks(combination: Combination, log: Log) -> None:
     """Run ``site`` twice, ``failover`` and ``failback`` on a new lab with this combination of versions.
 
     Raises LabError if a playbook fails or has deprecation warnings, if the second ``site`` changes something, or if
@@ -117,7 +110,7 @@ def run_playbooks(combination: Combination, environment: Environment, log: Log) 
     lifecycle.up(lab, log)
 
     def play(name: str) -> PlaybookResult:
-        return run_playbook(lab, name, combination, environment, log)
+        return run_playbook(lab, name, combination, log)
 
     play("site")
     changed = play("site").changed
@@ -132,26 +125,22 @@ def run_playbooks(combination: Combination, environment: Environment, log: Log) 
     lifecycle.down(lab.name, log)
 
 
-def run_playbook(lab: Lab, name: str, combination: Combination, environment: Environment, log: Log) -> PlaybookResult:
-    """Run the named playbook with the environment's Ansible and the combination's Helm, and return its result.
+def run_playbook(lab: Lab, name: str, combination: Combination, log: Log) -> PlaybookResult:
+    """Run the named playbook with the combination's Helm, and return its result.
 
     Raises LabError if the playbook fails or has deprecation warnings.
     """
     started = time.monotonic()
     variables = {"kubeblocks_helm_binary": str(clients(combination.helm).programs / "helm")}
     words = ["-i", str(lab.inventory), "-e", json.dumps(variables), str(ROOT / "playbooks" / f"{name}.yml")]
-    settings: dict[str, Any] = make_environment(
-        PATH=f"{environment.folder / 'bin'}:{os.environ['PATH']}",
-        ANSIBLE_COLLECTIONS_PATH=f"{TREE}:{environment.library}",
-    )
-    command = environment.command("ansible-playbook", *words)
-    done = subprocess.run(command, capture_output=True, text=True, cwd=ROOT, env=settings, check=False)
+    command = [str(BIN / "ansible-playbook"), *words]
+    done = subprocess.run(command, capture_output=True, text=True, cwd=ROOT, env=make_environment(), check=False)
     result = PlaybookResult(done.returncode, done.stdout + done.stderr)
     log(f"{name}: exit code {result.code} after {time.monotonic() - started:.0f} s")
     if result.code:
-        raise LabError(f"{name} failed with Python {combination.python}: {result.output[-6000:]}")
+        raise LabError(f"{name} failed with {combination}: {result.output[-6000:]}")
     if warnings := find_warnings(result.output):
-        raise LabError(f"{name} has deprecation warnings with Python {combination.python}: {' '.join(warnings)}")
+        raise LabError(f"{name} has deprecation warnings with {combination}: {' '.join(warnings)}")
     return result
 
 

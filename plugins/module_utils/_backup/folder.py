@@ -28,9 +28,11 @@ class Folder:
     def list_sizes(self) -> dict[str, int]:
         """Return the size in bytes of each file by its name, or an empty dictionary if there is no folder yet."""
         with self.reported("read"):
-            if not self.path.exists():
+            try:
+                entries = os.scandir(self.path)
+            except FileNotFoundError:  # Path.exists would also deny a folder that only cannot be read
                 return {}
-            return {entry.name: entry.stat().st_size for entry in os.scandir(self.path) if entry.is_file()}
+            return {entry.name: entry.stat().st_size for entry in entries if entry.is_file()}
 
     def read(self, name: str) -> bytes:
         """Return the content of a small file, which is empty if another run has just deleted the file."""

@@ -511,6 +511,8 @@ def _make_exec_error(context: str, target: str, problem: Exception) -> ApiError:
         )
         hint = suggest_fix(status, "create", "pods/exec", reason)
         return ApiError(context, "execute in", target, reason, status=status, hint=hint)
+    if isinstance(problem, ssl.SSLCertVerificationError):
+        return ApiError(context, "execute in", target, str(problem), hint=suggest_certificate_fix(str(problem)))
     reason = str(getattr(problem, "reason", problem)).split("\n", maxsplit=1)[0]
     return ApiError(context, "execute in", target, reason or type(problem).__name__)
 

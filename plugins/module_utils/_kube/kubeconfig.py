@@ -29,11 +29,9 @@ from .versions import parse_minor
 def describe_unusable_version(version: str) -> str:
     """Return a complaint about a version of the Python package kubernetes, or "" if the version can be used.
 
-    Versions before 35 ignore the certificates inside a kubeconfig for some requests. 36.0.0 sends no tokens, and 36.0.1
-    sends no tokens of credential plugins.
+    Some versions before 37 ignore the certificates inside a kubeconfig, and others send no tokens.
     """
-    is_usable = parse_minor(version) >= (35, 0) and version not in ("36.0.0", "36.0.1")
-    return "" if is_usable else f"version {version} is installed"
+    return "" if parse_minor(version) >= (37, 0) else f"version {version} is installed"
 
 
 try:
@@ -58,7 +56,7 @@ except ImportError as problem:  # _execute.execute reports a missing package, an
     IMPORT_ERROR = str(problem)
 
 _CACHE_LOCK = threading.Lock()
-_CACHE: dict[str, tuple[tuple[Any, ...], Any]] = {}  # kubeconfig → state of its files, parsed content
+_CACHE: dict[str, tuple[list[Any], Any]] = {}  # kubeconfig → state of its files, parsed content
 _KEY_FOLDERS: list[str] = []
 _FILE_LOCK = threading.Lock()
 _FILES = (("cluster", "certificate-authority"), ("user", "client-certificate"), ("user", "client-key"))
@@ -107,7 +105,11 @@ def _load_kubeconfig(kubeconfig: str) -> Any:
     package kubernetes.
     """
     paths = [Path(path).expanduser() for path in kubeconfig.split(os.pathsep) if path]
-    state = tuple((str(path), path.stat().st_mtime_ns, path.stat().st_size) for path in paths if path.exists())
+    state = []
+    for path in paths:
+        with suppress(FileNotFoundError):  # as kubectl, skip a missing file, but not one that cannot be read
+            status = path.stat()
+            state.append((str(path), status.st_mtime_ns, status.st_size))
     with _CACHE_LOCK:
         if kubeconfig not in _CACHE or _CACHE[kubeconfig][0] != state:
             present = [path for path, _time, _size in state if _has_content(Path(path))]
@@ -340,7 +342,7 @@ def load_access(config: ClientConfig) -> Access:
         access.choose_proxy()
     except _KUBECONFIG_ERRORS as problem:
         names = list_contexts(config.kubeconfig)
-        if config.context in names:
+        if config.context in names or isinstance(problem, OSError):
             reason = hide_entry(str(problem))
             raise ApiError(config.context, "read", f"kubeconfig {config.kubeconfig}", reason) from problem
         known = ", ".join(names) or "no contexts"

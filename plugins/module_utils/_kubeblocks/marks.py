@@ -175,7 +175,7 @@ def encode_marks(marks: Marks, history: Sequence[Any]) -> dict[str, dict[str, st
     text, events = (json.dumps(value, indent=1, sort_keys=True) for value in (marks, history))
     if len(text) <= _MAX_TEXT_BYTES:
         return {"data": {"marks": text, "history": events}}
-    compressed = base64.b64encode(gzip.compress(text.encode(), mtime=0)).decode()
+    compressed = base64.b64encode(gzip.compress(text.encode(), compresslevel=9, mtime=0)).decode()
     return {"data": {"history": events}, "binaryData": {"marks.gz": compressed}}
 
 

@@ -24,6 +24,6 @@
 
 - name: Let each data plane replace the Pods of its members
   kubeblocks.multicluster.database_keepers:
-    databases: "{{ etcd_result.finished }}"
+    databases: "{{ etcd_result.succeeded }}"
     image: "{{ kubeblocks_python_image }}"
   tags: [etcd]

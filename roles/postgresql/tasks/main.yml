@@ -14,6 +14,6 @@
 
 - name: Let each data plane replace the Pods of its members
   kubeblocks.multicluster.database_keepers:
-    databases: "{{ postgresql_result.finished }}"
+    databases: "{{ postgresql_result.succeeded }}"
     image: "{{ kubeblocks_python_image }}"
   tags: [postgresql]

@@ -11,7 +11,7 @@ import pytest
 
 from helpers.playbooks import AuditLog, copy_inventory, kubectl, run_playbook
 from helpers.preflight import DATA_PLANES, check_refusal_of_site, create_operator
-from lab.build.packages import HELM, tools
+from lab.build.packages import tools
 from lab.settings import Lab
 
 
@@ -55,7 +55,7 @@ def test_variables_reach_preflight(api_lab: Lab, tmp_path: Path) -> None:
     tests/integration compares the messages of these findings, but gives the options directly to the module.
     """
     helm, empty = tmp_path / "helm", tmp_path / "empty"
-    helm.write_text(f'#!/bin/sh\n[ "$1" = version ] && exec echo v{HELM + 1}.0.1\nexec {tools() / "helm"} "$@"\n')
+    helm.write_text(f'#!/bin/sh\n[ "$1" = version ] && exec echo v5.0.1\nexec {tools() / "helm"} "$@"\n')
     helm.chmod(0o755)
     empty.mkdir()
     inventory = copy_inventory(api_lab, tmp_path, lambda hosts: hosts["data_plane"]["hosts"].update({"k8s-9": None}))

@@ -1,22 +1,16 @@
 """Test HTTP proxies and other ways to reach an API server.
 
-Requests, commands in Pods and kubernetes.core must all take the same way.
+Requests and commands in Pods must take the same way.
 """
 
 import json
 import subprocess
 import sys
-from base64 import b64encode
 from collections.abc import Iterator
 from pathlib import Path
-from typing import Any
 
 import pytest
-from cryptography import x509
-from cryptography.hazmat.primitives.hashes import SHA256
-from cryptography.hazmat.primitives.serialization import Encoding, load_pem_private_key
 
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.certificates import create_ca
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.client import Client
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ApiError
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.kubeconfig import ClientConfig
@@ -90,10 +84,7 @@ def test_proxy_in_the_environment(api_lab: Lab, proxy: str, tmp_path: Path, monk
 
 
 def test_role_behind_a_proxy(api_lab: Lab, proxy: str) -> None:
-    """Check that the role data_plane works behind a proxy, and does not show the proxy's password.
-
-    The role applies objects with kubernetes.core.
-    """
+    """Check that the role data_plane works behind a proxy, and does not show the proxy's password."""
     variables = {"role": "data_plane", "target": "data_plane", "kubeblocks_namespace": NAMESPACE}
     variables |= {"kubeblocks_service_account": NAMESPACE}
     words = ("tests/integration/role.yml", "-e", json.dumps(variables | {"kubeblocks_database_namespaces": []}))
@@ -126,27 +117,3 @@ def get_refusals(lab: Lab, folder: Path, **settings: str) -> list[str]:
 def test_preflight_refuses_a_socks_proxy(stocked_lab: Lab, tmp_path: Path) -> None:
     (refusal,) = get_refusals(stocked_lab, tmp_path, **{"proxy-url": "socks5://127.0.0.1:9"})
     assert "a proxy of the kind socks5:// is not supported" in refusal
-
-
-def test_ca_that_was_signed_by_another_one(stocked_lab: Lab, tmp_path: Path) -> None:
-    """Check that preflight advises to add the root CA if Python rejects a cluster's intermediate CA.
-
-    kubectl accepts the intermediate CA alone. Python does so from 3.13 on, and before that version the advice helps.
-    """
-    root = create_ca("root")
-    key: Any = load_pem_private_key(root["ca.key"], None)
-    own = x509.load_pem_x509_certificate(
-        Client(ClientConfig("k8s-1", str(stocked_lab.kubeconfig))).certificate_authority
-    )
-    issuer = x509.load_pem_x509_certificate(root["ca.crt"]).subject
-    extensions = [each for each in own.extensions if not isinstance(each.value, x509.AuthorityKeyIdentifier)]
-    builder = x509.CertificateBuilder(issuer, own.subject, own.public_key(), 2, extensions=extensions)
-    builder = builder.not_valid_before(own.not_valid_before_utc).not_valid_after(own.not_valid_after_utc)
-    signed = builder.sign(key, SHA256()).public_bytes(Encoding.PEM)
-
-    def use(authority: bytes) -> list[str]:
-        return get_refusals(stocked_lab, tmp_path, **{"certificate-authority-data": b64encode(authority).decode()})
-
-    is_advised = ["Add the certificate of the other one" in refusal for refusal in use(signed)]
-    assert is_advised == ([True] if sys.version_info < (3, 13) else [])
-    assert use(signed + root["ca.crt"]) == []

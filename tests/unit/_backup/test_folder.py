@@ -59,6 +59,14 @@ def test_partial_files_are_not_listed_under_their_names(tmp_path: Path) -> None:
     assert list_backups(store, BACKUP.database) == ([], {f"{BACKUP.snapshot}.partial": 2})
 
 
+def test_folder_that_cannot_be_read_is_not_empty(tmp_path: Path) -> None:
+    """Check that only a missing folder counts as empty. A loop of links is an error that root gets too."""
+    assert Folder(str(tmp_path / "missing")).list_sizes() == {}
+    (tmp_path / "loop").symlink_to("loop")
+    with pytest.raises(ModuleError, match="symbolic links"):
+        Folder(str(tmp_path / "loop")).list_sizes()
+
+
 def test_deleted_backups_leave_nothing(tmp_path: Path) -> None:
     store = save(tmp_path)
     store.prepare(BACKUP.snapshot)

@@ -233,16 +233,10 @@ def test_advice_about_certificates(reason: str) -> None:
     assert bool(advice) is bool(CERTIFICATE_REASONS[reason])
 
 
-@pytest.mark.parametrize("version", ["36.0.0", "36.0.1"])
-def test_versions_of_the_package_kubernetes_that_send_no_tokens(version: str) -> None:
-    assert describe_unusable_version(version) == f"version {version} is installed"
-    assert f"!={version}" in (Path(__file__).parents[3] / "requirements.txt").read_text()
-
-
 def test_old_versions_of_the_package_kubernetes() -> None:
-    assert {version: describe_unusable_version(version) for version in ("24.2.0", "34.1.0", "35.0.0", "37.0.3")} == {
+    assert {version: describe_unusable_version(version) for version in ("24.2.0", "34.1.0", "36.0.1", "37.0.3")} == {
         "24.2.0": "version 24.2.0 is installed",
         "34.1.0": "version 34.1.0 is installed",
-        "35.0.0": "",
+        "36.0.1": "version 36.0.1 is installed",
         "37.0.3": "",
     }

@@ -179,3 +179,12 @@ def test_contexts_with_the_same_certificates(tmp_path: Path, monkeypatch: pytest
 
     with ThreadPoolExecutor(8) as pool:
         assert {*pool.map(read_ca, range(8))} == {f"only in {tmp_path}"}
+
+
+def test_unreadable_kubeconfig_is_not_skipped(tmp_path: Path) -> None:
+    """Check that a later file cannot stand in for one that cannot be read, which may have a context of that name."""
+    readable = write(tmp_path / "one", {}, {"token": "a token"})
+    assert load_access(ClientConfig("one", f"{tmp_path / 'missing'}:{readable}"))
+    (tmp_path / "loop").symlink_to("loop")
+    with pytest.raises(ApiError, match="symbolic links"):
+        load_access(ClientConfig("one", f"{tmp_path / 'loop'}:{readable}"))
