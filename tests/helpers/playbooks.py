@@ -105,7 +105,10 @@ def run_playbook(
         except BaseException:  # the exception with which pytest ends a test is no Exception
             print(_read_output(stdout, stderr))
             raise
-        return PlaybookResult(done.returncode, _read_output(stdout, stderr))
+        output = _read_output(stdout, stderr)
+    # Ansible reserves some keys of a result, such as "finished", and converts their values with only this warning.
+    assert "Value for result key" not in output, output
+    return PlaybookResult(done.returncode, output)
 
 
 def _read_output(*files: IO[str]) -> str:
