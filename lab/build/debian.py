@@ -61,9 +61,15 @@ def libraries(program: Path) -> Files:
 
     Each file has the same path in the image as on this machine. The program itself is not included.
     """
-    output = run(["ldd", str(program)], what=f"list the libraries of {program}").stdout
-    paths = re.findall(r"(?:=> )?(/\S+) \(0x", output)
+    # The loader's cache may name other folders, such as that of a newer compiler. An image would not search those.
+    command = [*_find_loader(PYTHON), "--inhibit-cache", "--list", str(program)]
+    output = run(command, what=f"list the libraries of {program}", env={}).stdout
+    # A program without libraries can need the loader too, but the loader does not list itself then.
+    paths = [*re.findall(r"(?:=> )?(/\S+) \(0x", output), *_find_loader(program)]
+    return {os.path.normpath(path).lstrip("/"): Path(os.path.normpath(path)) for path in paths}
+
+
+def _find_loader(program: Path) -> list[str]:
+    """Return a list with the path of the loader that a program names, which is empty for a library."""
     with program.open("rb") as file:
-        # A program without libraries can need the loader too, but ldd does not list it then.
-        paths += re.findall(r"/lib\w*/ld-[\w.-]+", file.read(4096).decode("latin-1"))
-    return {os.path.normpath(path).lstrip("/"): Path(path) for path in paths}
+        return re.findall(r"/lib\w*/ld-[\w.-]+", file.read(4096).decode("latin-1"))[:1]
