@@ -4,6 +4,7 @@
 The clients of different contexts share no state, and every request has a timeout.
 """
 
+import builtins
 import copy
 import json
 import ssl
@@ -191,7 +192,7 @@ class Client:
 
     def list(
         self, path: str, *, metadata_only: bool = False, labels: str = "", fields: str = ""
-    ) -> list[dict[str, Any]]:
+    ) -> builtins.list[dict[str, Any]]:
         """Read all objects at an API path, page by page, or only their metadata.
 
         ``labels`` is a label selector and ``fields`` a field selector. The list is empty if the path does not exist,
@@ -290,6 +291,8 @@ class Client:
         target = _describe_container(namespace, pod, container)
         try:
             connection = self._connect(namespace, pod, container, command, timeout, has_stdin=stdin is not None)
+        except ApiError:
+            raise
         except Exception as problem:
             raise _make_exec_error(self.context, target, problem) from problem
         stream = ExecStream(connection, self.context, target, timeout)
@@ -320,9 +323,10 @@ class Client:
         self.requests += 1
         url = f"{self.server}/api/v1/namespaces/{namespace}/pods/{pod}/exec?{urlencode(query)}"
         headers = self._headers()
+        tls = self._make_tls_context()
 
         # The library has no time limit for this. If the Pod's node is dead, API servers try to reach it for 30 s.
-        return run_limited(lambda: open_websocket(self.access, url, headers), timeout)
+        return run_limited(lambda: open_websocket(self.access, tls, url, headers), timeout)
 
     def _measure_clock_offset(self, date: str | None, began: float) -> None:
         """Set ``clock_offset`` from the header Date of the response to a request that was sent at ``began``.
@@ -340,9 +344,17 @@ class Client:
             pools = kubernetes_client.ApiClient(self.configuration).rest_client.pool_manager
             # With the names of the files, urllib3 would load them again while other threads use the context.
             files = dict.fromkeys(["ca_certs", "cert_file", "key_file"])
-            pools.connection_pool_kw.update(files, ssl_context=self.access.make_tls_context())
+            pools.connection_pool_kw.update(files, ssl_context=self._make_tls_context())
             self._connections = (certificate, pools)
         return self._connections[1]
+
+    def _make_tls_context(self) -> ssl.SSLContext:
+        """Return the TLS settings, or raise an ApiError that blames the kubeconfig and not the cluster."""
+        try:
+            return self.access.make_tls_context()
+        except OSError as problem:
+            reason = f"its CA, client certificate or key cannot be used: {_find_innermost_reason(problem)}"
+            raise ApiError(self.context, "read", f"kubeconfig {self.config.kubeconfig}", reason) from problem
 
     def _headers(self) -> dict[str, str]:
         """Return the HTTP headers that identify this client: user agent, credential and user to impersonate.
@@ -513,7 +525,7 @@ def _make_exec_error(context: str, target: str, problem: Exception) -> ApiError:
         return ApiError(context, "execute in", target, reason, status=status, hint=hint)
     if isinstance(problem, ssl.SSLCertVerificationError):
         return ApiError(context, "execute in", target, str(problem), hint=suggest_certificate_fix(str(problem)))
-    reason = str(getattr(problem, "reason", problem)).split("\n", maxsplit=1)[0]
+    reason = str(getattr(problem, "reason", None) or problem).split("\n", maxsplit=1)[0]
     return ApiError(context, "execute in", target, reason or type(problem).__name__)
 
 

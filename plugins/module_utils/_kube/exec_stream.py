@@ -6,6 +6,7 @@ The output may be binary, and larger than the memory.
 
 import json
 import math
+import ssl
 import time
 from collections.abc import Callable, Mapping
 from contextlib import suppress
@@ -28,13 +29,13 @@ STATUS = 3
 _LOG_BYTES = 2**20  # how much of the end of the error output is kept
 
 
-def open_websocket(access: Access, url: str, headers: Mapping[str, str]) -> Any:
+def open_websocket(access: Access, tls: ssl.SSLContext, url: str, headers: Mapping[str, str]) -> Any:
     """Open the WebSocket for a command, with the same HTTP proxy, certificates and headers as other requests.
 
     ``url`` begins with ``http`` or ``https``. Raises the errors of the package websocket.
     """
     proxy = access.choose_proxy()
-    settings = {"context": access.make_tls_context(), "server_hostname": access.configuration.tls_server_name}
+    settings = {"context": tls, "server_hostname": access.configuration.tls_server_name}
     connection: Any = WebSocket(sslopt={name: value for name, value in settings.items() if value is not None})
     connection.connect(
         f"ws{url.removeprefix('http')}",

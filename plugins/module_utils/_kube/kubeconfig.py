@@ -16,7 +16,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass
 from pathlib import Path
-from typing import Any
+from typing import Any, NoReturn
 
 from .._report import remember_secrets
 from .._spec.shared import Connection
@@ -313,8 +313,13 @@ class Access:
             context.check_hostname = False
             context.verify_mode = ssl.CERT_NONE
         if configuration.cert_file:
-            context.load_cert_chain(configuration.cert_file, configuration.key_file)
+            context.load_cert_chain(configuration.cert_file, configuration.key_file, _refuse_passphrase)
         return context
+
+
+def _refuse_passphrase() -> NoReturn:
+    """Raise SSLError in the place of OpenSSL's question for the passphrase of a key, which nobody would see."""
+    raise ssl.SSLError("the key is encrypted")
 
 
 def load_access(config: ClientConfig) -> Access:

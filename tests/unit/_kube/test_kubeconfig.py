@@ -12,10 +12,22 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+from cryptography.hazmat.primitives.serialization import (
+    BestAvailableEncryption,
+    Encoding,
+    PrivateFormat,
+    load_pem_private_key,
+)
 from kubernetes.config import kube_config
 
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.certificates import create_ca
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.client import Client
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.environment import prepare_task_environment
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ApiError, ModuleError
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import (
+    ApiError,
+    ModuleError,
+    is_access_problem,
+)
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.kubeconfig import (
     ClientConfig,
     find_replaced_entries,
@@ -188,3 +200,22 @@ def test_unreadable_kubeconfig_is_not_skipped(tmp_path: Path) -> None:
     (tmp_path / "loop").symlink_to("loop")
     with pytest.raises(ApiError, match="symbolic links"):
         load_access(ClientConfig("one", f"{tmp_path / 'loop'}:{readable}"))
+
+
+@pytest.mark.parametrize("defect", ["invalid CA", "key of another certificate", "encrypted key"])
+def test_unusable_certificate_is_not_blamed_on_the_cluster(defect: str, tmp_path: Path) -> None:
+    own, other = create_ca("own"), create_ca("other")
+    key = load_pem_private_key(own["ca.key"], None)
+    encrypted = key.private_bytes(Encoding.PEM, PrivateFormat.PKCS8, BestAvailableEncryption(b"passphrase"))
+    keys = {"key of another certificate": other["ca.key"], "encrypted key": encrypted}
+    (tmp_path / "ca").write_bytes(b"nonsense" if defect == "invalid CA" else own["ca.crt"])
+    (tmp_path / "certificate").write_bytes(own["ca.crt"])
+    (tmp_path / "key").write_bytes(keys.get(defect, own["ca.key"]))
+    cluster = {"server": "https://127.0.0.1:9", "certificate-authority": "ca"}
+    path = write(tmp_path / "one", cluster, {"client-certificate": "certificate", "client-key": "key"})
+    client = Client(ClientConfig("one", path))
+    for call in (lambda: client.get("/version"), lambda: client.execute("default", "pod", "main", ["true"], 10)):
+        with pytest.raises(ApiError, match="its CA, client certificate or key cannot be used") as error:
+            call()
+        assert is_access_problem(error.value)
+        assert ("is encrypted" in str(error.value)) is (defect == "encrypted key")
