@@ -49,7 +49,7 @@ def describe_options(spec: type[Spec]) -> dict[str, dict[str, Any]]:
 def format_fragments() -> str:
     """Return the Python source of the documentation fragments, in which a module only has what is its own."""
     shared = describe_options(SharedSpec)
-    fragments = {"DOCUMENTATION": {"options": shared, "requirements": ["kubernetes >= 35 (Python package)"]}}
+    fragments = {"DOCUMENTATION": {"options": shared, "requirements": ["kubernetes >= 37 (Python package)"]}}
     for module, spec in list_specs().items():
         inherited = shared if issubclass(spec, SharedSpec) else {}
         own = {name: entry for name, entry in describe_options(spec).items() if entry != inherited.get(name)}

@@ -263,7 +263,7 @@ options:
     type: str
     default: ""
 requirements:
-  - kubernetes >= 35 (Python package)
+  - kubernetes >= 37 (Python package)
 """
 
     APPLIED_OBJECTS = r"""

@@ -23,7 +23,7 @@ from ._spec.option import Spec, make_argument_spec, make_spec
 from ._spec.shared import OneContextSpec, SharedSpec
 
 MISSING_LIBRARY = (
-    "this needs the Python package kubernetes (35 or newer) where the task runs: {problem}. "
+    "this needs the Python package kubernetes (37 or newer) where the task runs: {problem}. "
     "Install it for that Python, for example: pip install 'kubernetes>=37'"
 )
 OUTPUT = "output_lines"  # in the result of another process, for the action to display
@@ -143,16 +143,20 @@ def _run_for_result(run: RunFunction, module: Module[Any]) -> dict[str, Any]:
     return hide_result_secrets(result)
 
 
+class _ModuleWithoutLog(AnsibleModule):  # type: ignore[misc]
+    """Keep the options of a module out of the system's log, because Helm values may contain secrets."""
+
+    def log(self, msg: str, log_args: Mapping[str, Any] | None = None) -> None:
+        """Write nothing. Ansible calls this with all options when a module starts."""
+
+
 def run_module(spec: type[Spec], run: RunFunction) -> None:
     """Run ``run`` as an ordinary Ansible module in a process of its own, print its result, and exit.
 
     ``spec`` is the class that declares the module's options, which Ansible validates first. The lines that ``run``
     displays are returned in ``output_lines``, for the action plugin to show.
     """
-    ansible_module = AnsibleModule(argument_spec=make_argument_spec(spec), supports_check_mode=True)
-    # Ansible would hide all values of secret options wherever they occur, for example "etcd". The options are not
-    # returned.
-    ansible_module.no_log_values.clear()
+    ansible_module = _ModuleWithoutLog(argument_spec=make_argument_spec(spec), supports_check_mode=True)
     lines: list[str] = []
     module = Module(
         make_spec(spec, ansible_module.params), ansible_module.check_mode, ansible_module._diff, lines.append

@@ -108,6 +108,8 @@ def run_playbook(
         output = _read_output(stdout, stderr)
     # Ansible reserves some keys of a result, such as "finished", and converts their values with only this warning.
     assert "Value for result key" not in output, output
+    # Ansible has either hidden a word that is no secret, or a secret that should not have reached the output.
+    assert "$REDACTED$" not in output, output
     return PlaybookResult(done.returncode, output)
 
 

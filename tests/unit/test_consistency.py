@@ -72,14 +72,14 @@ def test_each_module_has_an_action_in_the_action_group() -> None:
 
 @pytest.mark.parametrize("name", MODULES)
 def test_no_option_is_a_secret(name: str) -> None:
-    """Check that no option of a module has ``no_log``, except for Helm values and the passwords of users.
+    """Check that no option of a module has ``no_log``, except for the passwords of users.
 
     Actions do not remove secret options from results, so secrets are read from Secrets and files instead. Helm values
-    may contain secrets, but are not returned. The module for users hides their passwords.
+    may contain secrets, but are not returned. With ``no_log``, Ansible would hide each of their words in all output.
     """
     options = list(make_argument_spec(list_specs()[name]).items())
     for key, option in options:
-        assert not option.get("no_log") or key in ("operator_values", "values", "password")
+        assert not option.get("no_log") or key == "password"
         options.extend((option.get("options") or {}).items())
 
 

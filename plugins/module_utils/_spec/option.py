@@ -146,7 +146,8 @@ def make_argument_spec(spec: type[Spec]) -> dict[str, dict[str, Any]]:
         elif declared.default is not None:
             entry["default"] = deepcopy(declared.default)
         if declared.is_secret or _LOOKS_SECRET.search(name):
-            entry["no_log"] = declared.is_secret
+            # Ansible hides each part of such an option in all later output. Of Helm values, that would be "k8s-1" or 1.
+            entry["no_log"] = declared.is_secret and entry["type"] == "str"
         if inner := declared.record or declared.entries:
             entry["options"] = make_argument_spec(inner)
         argument_spec[name] = entry
