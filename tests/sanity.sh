@@ -29,7 +29,7 @@ mkdir -p "$target"
 git ls-files --cached --others --exclude-standard -- . ':!lab' ':!tests' ':!bench' ':!demo' ':!publish' ':!molecule' ':!.ci' ':!.config' ':!inventories' |
   tar --files-from=- --create --file=- | tar --extract --file=- --directory="$target"
 mkdir "$target/tests"
-cp tests/config.yml "$target/tests/"
+cp --recursive tests/config.yml tests/sanity "$target/tests/"
 cd "$target"
 git init --quiet . && git add --all
 nice -n 19 ansible-test sanity --local --color no --python "$(python -c 'import sys; print("%d.%d" % sys.version_info[:2])')"

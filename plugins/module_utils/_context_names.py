@@ -4,6 +4,8 @@
 Names in kubeconfigs can be long, or have characters that Kubernetes does not accept. The functions are pure.
 """
 
+from __future__ import annotations
+
 import hashlib
 import re
 from collections.abc import Mapping, Sequence

@@ -1,6 +1,8 @@
 # Private to this collection.
 """Describe the contexts of the inventory, translate their names for KubeBlocks, and make their clients."""
 
+from __future__ import annotations
+
 import json
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress

@@ -1,6 +1,8 @@
 # Private to this collection.
 """Connect databases with their coordinators, such as a PostgreSQL with the etcd that has its leader key."""
 
+from __future__ import annotations
+
 from collections.abc import Callable, Mapping
 from functools import partial
 from typing import Any

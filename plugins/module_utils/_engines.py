@@ -1,6 +1,8 @@
 # Private to this collection.
 """List the two database engines, and find out which engine and which database a Cluster has."""
 
+from __future__ import annotations
+
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from typing import Any

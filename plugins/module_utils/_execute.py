@@ -1,6 +1,8 @@
 # Private to this collection.
 """Run a module: check which cluster it works on, and return its result without secrets."""
 
+from __future__ import annotations
+
 import time
 import traceback
 from collections.abc import Callable, Mapping

@@ -1,6 +1,8 @@
 # Private to this collection.
 """Define what a module's ``run()`` gets, whether it runs as a module or as an action plugin."""
 
+from __future__ import annotations
+
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field, replace
 from typing import Any, Generic, TypeVar, cast

@@ -1,6 +1,8 @@
 # Private to this collection.
 """Format tables and values for people to read, and hide the secrets in them."""
 
+from __future__ import annotations
+
 import re
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Any

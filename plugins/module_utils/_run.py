@@ -1,6 +1,8 @@
 # Private to this collection.
 """Identify a run of a playbook by its process, and name the person who has started it."""
 
+from __future__ import annotations
+
 import datetime
 import getpass
 import os

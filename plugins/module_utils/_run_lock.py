@@ -1,6 +1,8 @@
 # Private to this collection.
 """Manage the Lease that only one run of a playbook can hold, and the Helm releases that it protects."""
 
+from __future__ import annotations
+
 import datetime
 import threading
 import time

@@ -2,6 +2,8 @@
 # GNU General Public License v3.0+ (see https://www.gnu.org/licenses/gpl-3.0.txt)
 """Apply the objects of a role that are missing or different in a cluster."""
 
+from __future__ import annotations
+
 DOCUMENTATION = r"""
 module: applied_objects
 short_description: Apply the objects that differ from their definitions

@@ -2,6 +2,8 @@
 # GNU General Public License v3.0+ (see https://www.gnu.org/licenses/gpl-3.0.txt)
 """Copy the ClusterRole for the Pods of databases from the control plane to a data plane."""
 
+from __future__ import annotations
+
 DOCUMENTATION = r"""
 module: cluster_role_replica
 short_description: Copy the role of database Pods to a data plane

@@ -2,6 +2,8 @@
 # GNU General Public License v3.0+ (see https://www.gnu.org/licenses/gpl-3.0.txt)
 """Let the operator manage the databases that a lost control plane has left in the data planes."""
 
+from __future__ import annotations
+
 DOCUMENTATION = r"""
 module: cluster_takeover
 short_description: Take over databases after their control plane was lost

@@ -2,6 +2,8 @@
 # GNU General Public License v3.0+ (see https://www.gnu.org/licenses/gpl-3.0.txt)
 """Check from several vantages whether clusters are dead, and what their loss means for each database."""
 
+from __future__ import annotations
+
 DOCUMENTATION = r"""
 module: context_health_info
 short_description: Check whether clusters are dead, and what that means for each etcd

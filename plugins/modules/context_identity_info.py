@@ -2,6 +2,8 @@
 # GNU General Public License v3.0+ (see https://www.gnu.org/licenses/gpl-3.0.txt)
 """Verify which cluster a context leads to, before any task writes to it."""
 
+from __future__ import annotations
+
 DOCUMENTATION = r"""
 module: context_identity_info
 short_description: Verify which cluster a context leads to

@@ -2,6 +2,8 @@
 # GNU General Public License v3.0+ (see https://www.gnu.org/licenses/gpl-3.0.txt)
 """Mark data planes as unavailable to the operator, and remove these marks."""
 
+from __future__ import annotations
+
 DOCUMENTATION = r"""
 module: context_mark
 short_description: Mark contexts as unavailable to the operator, and remove the marks

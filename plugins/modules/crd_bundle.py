@@ -2,6 +2,8 @@
 # GNU General Public License v3.0+ (see https://www.gnu.org/licenses/gpl-3.0.txt)
 """Apply the CRDs of KubeBlocks from a file, a directory or a URL, if anything has changed."""
 
+from __future__ import annotations
+
 DOCUMENTATION = r"""
 module: crd_bundle
 short_description: Apply KubeBlocks' CRDs

@@ -2,6 +2,8 @@
 # GNU General Public License v3.0+ (see https://www.gnu.org/licenses/gpl-3.0.txt)
 """Back up a database, check the backup, and delete old backups."""
 
+from __future__ import annotations
+
 DOCUMENTATION = r"""
 module: database_backup
 short_description: Back up a database

@@ -2,6 +2,8 @@
 # GNU General Public License v3.0+ (see https://www.gnu.org/licenses/gpl-3.0.txt)
 """Find the current addresses of the members of a database, and test them from every cluster."""
 
+from __future__ import annotations
+
 DOCUMENTATION = r"""
 module: database_endpoints
 short_description: Find the addresses of a database, and write the files for its clients

@@ -2,6 +2,8 @@
 # GNU General Public License v3.0+ (see https://www.gnu.org/licenses/gpl-3.0.txt)
 """Run a keeper for each database in each data plane, so that members get new Pods without the operator."""
 
+from __future__ import annotations
+
 DOCUMENTATION = r"""
 module: database_keepers
 short_description: Let each data plane replace the Pods of its members

@@ -2,6 +2,8 @@
 # GNU General Public License v3.0+ (see https://www.gnu.org/licenses/gpl-3.0.txt)
 """Move the leader of a database to another member."""
 
+from __future__ import annotations
+
 DOCUMENTATION = r"""
 module: database_leader
 short_description: Move the leader of a database to another member

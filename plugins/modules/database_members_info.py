@@ -2,6 +2,8 @@
 # GNU General Public License v3.0+ (see https://www.gnu.org/licenses/gpl-3.0.txt)
 """Check each member of a database through the API server of its own cluster."""
 
+from __future__ import annotations
+
 DOCUMENTATION = r"""
 module: database_members_info
 short_description: Read the state of the members of a database

@@ -2,6 +2,8 @@
 # GNU General Public License v3.0+ (see https://www.gnu.org/licenses/gpl-3.0.txt)
 """Let the Prometheus of each data plane collect the metrics of the databases, and give it alerting rules."""
 
+from __future__ import annotations
+
 DOCUMENTATION = r"""
 module: database_metrics
 short_description: Let Prometheus see the databases

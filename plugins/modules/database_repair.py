@@ -2,6 +2,8 @@
 # GNU General Public License v3.0+ (see https://www.gnu.org/licenses/gpl-3.0.txt)
 """Replace the members of a database that cannot recover by themselves, and make room in a full database."""
 
+from __future__ import annotations
+
 DOCUMENTATION = r"""
 module: database_repair
 short_description: Replace members of a database that cannot recover by themselves

@@ -2,6 +2,8 @@
 # GNU General Public License v3.0+ (see https://www.gnu.org/licenses/gpl-3.0.txt)
 """Continue a database that has lost its quorum, or restore a backup into a new database."""
 
+from __future__ import annotations
+
 DOCUMENTATION = r"""
 module: database_restore
 short_description: Restore a database that has lost its quorum, or a backup

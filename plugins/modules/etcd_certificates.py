@@ -2,6 +2,8 @@
 # GNU General Public License v3.0+ (see https://www.gnu.org/licenses/gpl-3.0.txt)
 """Add the addresses of an etcd's Services to the certificate of its members."""
 
+from __future__ import annotations
+
 DOCUMENTATION = r"""
 module: etcd_certificates
 short_description: Add the addresses of an etcd's Services to its certificate

@@ -2,6 +2,8 @@
 # GNU General Public License v3.0+ (see https://www.gnu.org/licenses/gpl-3.0.txt)
 """Create or change an etcd whose members run in several data planes."""
 
+from __future__ import annotations
+
 DOCUMENTATION = r"""
 module: etcd_cluster
 short_description: Create an etcd across several clusters

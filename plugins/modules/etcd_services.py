@@ -2,6 +2,8 @@
 # GNU General Public License v3.0+ (see https://www.gnu.org/licenses/gpl-3.0.txt)
 """Create the Services for an etcd's clients in one data plane, and open the client port on the peer Services."""
 
+from __future__ import annotations
+
 DOCUMENTATION = r"""
 module: etcd_services
 short_description: Create the Services through which clients reach an etcd

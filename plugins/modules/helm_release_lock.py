@@ -2,6 +2,8 @@
 # GNU General Public License v3.0+ (see https://www.gnu.org/licenses/gpl-3.0.txt)
 """Let only one run at a time change Helm releases, and clear what an interrupted run has left."""
 
+from __future__ import annotations
+
 DOCUMENTATION = r"""
 module: helm_release_lock
 short_description: Lock Helm releases, so that only one run changes them

@@ -2,6 +2,8 @@
 # GNU General Public License v3.0+ (see https://www.gnu.org/licenses/gpl-3.0.txt)
 """List the container images that Helm charts would pull."""
 
+from __future__ import annotations
+
 DOCUMENTATION = r"""
 module: images_info
 short_description: List the images that charts would pull

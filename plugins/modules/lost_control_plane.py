@@ -2,6 +2,8 @@
 # GNU General Public License v3.0+ (see https://www.gnu.org/licenses/gpl-3.0.txt)
 """Detach data planes from a control plane that is gone for good."""
 
+from __future__ import annotations
+
 DOCUMENTATION = r"""
 module: lost_control_plane
 short_description: Detach data planes from a control plane that is gone for good

@@ -5,6 +5,8 @@
 The CA is created once and saved in the control plane. Private keys are only copied from Secret to Secret.
 """
 
+from __future__ import annotations
+
 DOCUMENTATION = r"""
 module: mesh_certificates
 short_description: Create the CA and certificates of a Cilium Cluster Mesh

@@ -6,6 +6,8 @@ The Pods belong to Jobs with a deadline, and the Services belong to these Jobs. 
 run is killed.
 """
 
+from __future__ import annotations
+
 DOCUMENTATION = r"""
 module: mesh_connectivity
 short_description: Test all connections of a Cilium Cluster Mesh

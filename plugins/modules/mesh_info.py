@@ -2,6 +2,8 @@
 # GNU General Public License v3.0+ (see https://www.gnu.org/licenses/gpl-3.0.txt)
 """Read the state of the mesh from Cilium's agents and kvstoremesh in every cluster, and check each connection."""
 
+from __future__ import annotations
+
 DOCUMENTATION = r"""
 module: mesh_info
 short_description: Read the state of a Cilium Cluster Mesh

@@ -5,6 +5,8 @@
 This needs neither the dead cluster nor a chart. The removed entries are saved in a Secret next to the lists.
 """
 
+from __future__ import annotations
+
 DOCUMENTATION = r"""
 module: mesh_peers
 short_description: Disconnect dead clusters from a Cilium Cluster Mesh, and reconnect returned ones

@@ -2,6 +2,8 @@
 # GNU General Public License v3.0+ (see https://www.gnu.org/licenses/gpl-3.0.txt)
 """Calculate the Helm values and the peers of every cluster in the mesh, or report what prevents the mesh."""
 
+from __future__ import annotations
+
 DOCUMENTATION = r"""
 module: mesh_plan_info
 short_description: Check all clusters and calculate the values for a Cilium Cluster Mesh

@@ -6,6 +6,8 @@ A plain list of objects would not do. MetalLB's webhook may not respond although
 the webhook has accepted may still be invalid.
 """
 
+from __future__ import annotations
+
 DOCUMENTATION = r"""
 module: metallb_configuration
 short_description: Configure MetalLB's address pool

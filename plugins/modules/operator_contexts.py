@@ -2,6 +2,8 @@
 # GNU General Public License v3.0+ (see https://www.gnu.org/licenses/gpl-3.0.txt)
 """Keep the record of contexts, and the operator's credentials for the data planes, in the control plane."""
 
+from __future__ import annotations
+
 DOCUMENTATION = r"""
 module: operator_contexts
 short_description: Record the contexts, and give the operator access to them

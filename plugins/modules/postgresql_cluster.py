@@ -2,6 +2,8 @@
 # GNU General Public License v3.0+ (see https://www.gnu.org/licenses/gpl-3.0.txt)
 """Create, change or restore a PostgreSQL over three data planes."""
 
+from __future__ import annotations
+
 DOCUMENTATION = r"""
 module: postgresql_cluster
 short_description: Create or change a PostgreSQL over three data planes

@@ -2,6 +2,8 @@
 # GNU General Public License v3.0+ (see https://www.gnu.org/licenses/gpl-3.0.txt)
 """Check all contexts before anything is written, and report all findings at once."""
 
+from __future__ import annotations
+
 DOCUMENTATION = r"""
 module: preflight_info
 short_description: Check all contexts before anything is written

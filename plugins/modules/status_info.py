@@ -2,6 +2,8 @@
 # GNU General Public License v3.0+ (see https://www.gnu.org/licenses/gpl-3.0.txt)
 """Report what is wrong and what to do about it, and show all clusters and members."""
 
+from __future__ import annotations
+
 DOCUMENTATION = r"""
 module: status_info
 short_description: Show the status of all clusters

@@ -2,6 +2,8 @@
 # GNU General Public License v3.0+ (see https://www.gnu.org/licenses/gpl-3.0.txt)
 """Copy StorageClasses of a data plane to the names that databases use in all clusters."""
 
+from __future__ import annotations
+
 DOCUMENTATION = r"""
 module: storage_class_copies
 short_description: Copy StorageClasses to the names that databases use in all clusters

@@ -2,6 +2,8 @@
 # GNU General Public License v3.0+ (see https://www.gnu.org/licenses/gpl-3.0.txt)
 """Remove what ``site`` has created in the clusters."""
 
+from __future__ import annotations
+
 DOCUMENTATION = r"""
 module: uninstall
 short_description: Remove what site has created

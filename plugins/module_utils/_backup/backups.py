@@ -1,6 +1,8 @@
 # Private to this collection.
 """List, find and delete the backups of a database, and write their manifests, in a folder or a bucket."""
 
+from __future__ import annotations
+
 from dataclasses import replace
 from pathlib import Path
 from typing import Protocol

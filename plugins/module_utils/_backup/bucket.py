@@ -5,6 +5,8 @@ boto3 finds the credentials itself, in its environment variables, files or roles
 or results.
 """
 
+from __future__ import annotations
+
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from pathlib import Path

@@ -1,6 +1,8 @@
 # Private to this collection.
 """Keep backups in a folder of this host, in files that only their owner can read."""
 
+from __future__ import annotations
+
 import os
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress

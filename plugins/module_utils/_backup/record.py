@@ -1,6 +1,8 @@
 # Private to this collection.
 """Keep the record of each database's last backup in the control plane, for people on other hosts."""
 
+from __future__ import annotations
+
 import json
 from contextlib import suppress
 from datetime import UTC, datetime

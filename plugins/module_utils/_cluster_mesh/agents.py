@@ -1,6 +1,8 @@
 # Private to this collection.
 """Read the state of a Cilium Cluster Mesh from Cilium's agents and from kvstoremesh."""
 
+from __future__ import annotations
+
 import datetime
 import json
 import re

@@ -1,6 +1,8 @@
 # Private to this collection.
 """Read and check what matters for a mesh in each cluster: nodes, networks, an existing Cilium and its CA."""
 
+from __future__ import annotations
+
 from collections.abc import Mapping, Sequence
 from dataclasses import fields
 from typing import Any

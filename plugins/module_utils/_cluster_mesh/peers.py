@@ -1,6 +1,8 @@
 # Private to this collection.
 """Find the clusters that must be disconnected from the mesh, because they are marked and dead."""
 
+from __future__ import annotations
+
 from collections.abc import Collection, Iterable
 from typing import Any
 

@@ -1,6 +1,8 @@
 # Private to this collection.
 """Write the files that the clients of a database need into a directory of this host."""
 
+from __future__ import annotations
+
 import os
 import stat
 import tempfile

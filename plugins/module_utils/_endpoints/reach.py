@@ -4,6 +4,8 @@
 The vantages are this host, the Pods of members, and probe Pods in clusters without a running member.
 """
 
+from __future__ import annotations
+
 import datetime
 import socket
 import ssl

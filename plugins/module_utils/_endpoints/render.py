@@ -1,6 +1,8 @@
 # Private to this collection.
 """Render the configuration files for clients of a database, unless those files would lead nowhere."""
 
+from __future__ import annotations
+
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Any

@@ -1,6 +1,8 @@
 # Private to this collection.
 """Correct the member list of an etcd when the load balancer of a member has got another address."""
 
+from __future__ import annotations
+
 from typing import Any
 from urllib.parse import urlsplit
 

@@ -1,6 +1,8 @@
 # Private to this collection.
 """Create or update the Cluster of an etcd, and the ConfigMap with its configuration."""
 
+from __future__ import annotations
+
 import secrets
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace

@@ -1,6 +1,8 @@
 # Private to this collection.
 """Change the settings of an etcd that has its own configuration, and restart its members one at a time."""
 
+from __future__ import annotations
+
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from functools import partial

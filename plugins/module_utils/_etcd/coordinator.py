@@ -1,6 +1,8 @@
 # Private to this collection.
 """Manage the users and keys that other databases have in an etcd that is their coordinator."""
 
+from __future__ import annotations
+
 import shlex
 from collections.abc import Collection, Mapping
 from dataclasses import dataclass

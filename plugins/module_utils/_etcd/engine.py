@@ -1,6 +1,8 @@
 # Private to this collection.
 """Provide etcd to the playbooks as a database engine."""
 
+from __future__ import annotations
+
 from collections.abc import Collection, Mapping, Sequence
 from itertools import chain
 from typing import Any

@@ -1,6 +1,8 @@
 # Private to this collection.
 """Run etcdctl and scripts in the Pod of a member, through the API server of its cluster."""
 
+from __future__ import annotations
+
 from collections.abc import Mapping
 from contextlib import suppress
 from dataclasses import dataclass, replace

@@ -1,6 +1,8 @@
 # Private to this collection.
 """Move the leadership of an etcd to another member."""
 
+from __future__ import annotations
+
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 

@@ -1,6 +1,8 @@
 # Private to this collection.
 """Find the Pods of an etcd's members, and ask each member for its status through etcdctl."""
 
+from __future__ import annotations
+
 from collections.abc import Collection, Mapping
 from dataclasses import dataclass, field, replace
 from typing import Any

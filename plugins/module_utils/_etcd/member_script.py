@@ -4,6 +4,8 @@
 The functions need no user. With authentication enabled, a user could only log in while there is a quorum.
 """
 
+from __future__ import annotations
+
 from .._kube.probe_pod import TIMEOUT_FUNCTION
 from .etcdctl import ADDRESSES
 

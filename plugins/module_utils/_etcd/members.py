@@ -5,6 +5,8 @@ A member reports its state, and which other members and API servers it reaches. 
 has ended, its log says why.
 """
 
+from __future__ import annotations
+
 from collections.abc import Mapping, Sequence
 from typing import Any
 

@@ -1,6 +1,8 @@
 # Private to this collection.
 """Give the members of an etcd the Pod settings of the inventory, such as the priority class."""
 
+from __future__ import annotations
+
 from collections.abc import Mapping
 from typing import Any
 

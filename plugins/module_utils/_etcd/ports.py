@@ -1,6 +1,8 @@
 # Private to this collection.
 """Close the ports of etcd's members that nobody needs, and check from another Pod that they are closed."""
 
+from __future__ import annotations
+
 from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import partial

@@ -1,6 +1,8 @@
 # Private to this collection.
 """Test from the Pod of a member which addresses of an etcd answer, and how fast."""
 
+from __future__ import annotations
+
 import json
 from collections.abc import Mapping, Sequence
 from contextlib import suppress

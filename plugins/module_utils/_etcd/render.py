@@ -6,6 +6,8 @@ An endpoint is a dictionary with ``member`` (name of the Pod), ``context``, ``ho
 out. Each format describes what it does with an endpoint that was not reached. The functions are pure.
 """
 
+from __future__ import annotations
+
 import ipaddress
 import itertools
 import re

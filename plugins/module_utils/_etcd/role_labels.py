@@ -6,6 +6,8 @@ worked for that long, a Pod keeps a wrong label, or has none. Without the label,
 for good.
 """
 
+from __future__ import annotations
+
 import time
 from collections.abc import Mapping, Sequence
 from http import HTTPStatus

@@ -1,6 +1,8 @@
 # Private to this collection.
 """Check the members of a running etcd, and restart them one at a time."""
 
+from __future__ import annotations
+
 from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass
 from functools import partial

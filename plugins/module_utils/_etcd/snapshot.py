@@ -1,6 +1,8 @@
 # Private to this collection.
 """Save a snapshot of etcd in the Pod of a member, check it there, and copy it to this host."""
 
+from __future__ import annotations
+
 import hashlib
 import json
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping

@@ -4,6 +4,8 @@
 etcd reads its own certificate for each connection, but the trusted CAs only when it starts.
 """
 
+from __future__ import annotations
+
 from collections.abc import Callable, Mapping
 from contextlib import ExitStack
 from functools import partial

@@ -5,6 +5,8 @@ This is not left to the operator, which would restart the next member as soon as
 With a large database, most members could be loading their data at the same time.
 """
 
+from __future__ import annotations
+
 import json
 from collections.abc import Mapping, Sequence
 from contextlib import suppress

@@ -1,6 +1,8 @@
 # Private to this collection.
 """Read how much room the volume of an etcd member has."""
 
+from __future__ import annotations
+
 import json
 
 from .etcdctl import MemberPod

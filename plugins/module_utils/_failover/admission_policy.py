@@ -1,6 +1,8 @@
 # Private to this collection.
 """Apply the admission policy that protects databases while a context is marked."""
 
+from __future__ import annotations
+
 from collections.abc import Iterable, Sequence
 
 from .._kube.client import Client

@@ -5,6 +5,8 @@ When a Cluster is deleted, KubeBlocks keeps its Services, ConfigMaps and Secrets
 Cluster with the same name would use them.
 """
 
+from __future__ import annotations
+
 from functools import partial
 from typing import Any
 

@@ -4,6 +4,8 @@
 If a run is killed, the next run finishes its work.
 """
 
+from __future__ import annotations
+
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from dataclasses import asdict, dataclass, replace

@@ -1,6 +1,8 @@
 # Private to this collection.
 """Make the entries of the record of marks: who marked a context, when and why, and what the context had."""
 
+from __future__ import annotations
+
 from collections.abc import Mapping, Sequence
 from typing import Any
 

@@ -1,6 +1,8 @@
 # Private to this collection.
 """Find out what happened to members while their context was marked, and to their Clusters."""
 
+from __future__ import annotations
+
 from functools import partial
 from typing import Any
 

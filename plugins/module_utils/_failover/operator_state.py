@@ -1,6 +1,8 @@
 # Private to this collection.
 """Read the operator's Deployments, credentials and operations, and the records of contexts and marks."""
 
+from __future__ import annotations
+
 import json
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, replace

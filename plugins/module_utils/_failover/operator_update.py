@@ -5,6 +5,8 @@ Helm works from its own record of the release. Neither method needs a chart repo
 to a dead cluster.
 """
 
+from __future__ import annotations
+
 import copy
 import json
 import tempfile

@@ -1,6 +1,8 @@
 # Private to this collection.
 """List, adopt and delete orphans: objects in a returned context that their Cluster no longer has."""
 
+from __future__ import annotations
+
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from dataclasses import replace
 from typing import Any

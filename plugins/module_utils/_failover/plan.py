@@ -1,6 +1,8 @@
 # Private to this collection.
 """Provide the steps that ``failover`` and ``failback`` share: check health, plan, and wait for the operator."""
 
+from __future__ import annotations
+
 import time
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import ExitStack, contextmanager

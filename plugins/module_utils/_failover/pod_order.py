@@ -4,6 +4,8 @@
 Marks do not depend on this, so errors are only warnings.
 """
 
+from __future__ import annotations
+
 from collections.abc import Collection, Mapping
 from typing import Any
 

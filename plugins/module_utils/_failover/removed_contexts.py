@@ -1,6 +1,8 @@
 # Private to this collection.
 """Delete what the control plane keeps for contexts that the operator no longer uses."""
 
+from __future__ import annotations
+
 from typing import Any
 
 from .._kube.client import Client

@@ -1,6 +1,8 @@
 # Private to this collection.
 """Connect clusters again, and describe a marked cluster that has returned for ``rules/unmark.py``."""
 
+from __future__ import annotations
+
 from collections.abc import Collection, Mapping, Sequence
 
 from .._contexts import Contexts

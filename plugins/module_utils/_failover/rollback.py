@@ -1,6 +1,8 @@
 # Private to this collection.
 """Restore the marks from before a run, if that run fails or the operator does not work afterwards."""
 
+from __future__ import annotations
+
 from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import replace

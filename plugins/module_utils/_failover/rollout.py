@@ -1,6 +1,8 @@
 # Private to this collection.
 """Wait until the operator works after a change: its Pods are updated, lead, and reconcile."""
 
+from __future__ import annotations
+
 import re
 import time
 from collections.abc import Mapping, Sequence

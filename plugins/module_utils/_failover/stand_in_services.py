@@ -1,6 +1,8 @@
 # Private to this collection.
 """Create and delete the stand-in Services that replace the load balancers of unavailable members."""
 
+from __future__ import annotations
+
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any

@@ -5,6 +5,8 @@ Their objects name the Component or InstanceSet of the lost control plane as the
 change these objects until they name its own Component or InstanceSet, which has the same name but another UID.
 """
 
+from __future__ import annotations
+
 from collections.abc import Collection, Mapping
 from datetime import UTC, datetime
 from typing import Any

@@ -5,6 +5,8 @@ The CronJob renews a token with that token itself. So it fails for good if a clu
 and the operator would not start again. ``site`` cannot help while another cluster is dead and not marked.
 """
 
+from __future__ import annotations
+
 from collections.abc import Mapping
 
 from .._contexts import Contexts

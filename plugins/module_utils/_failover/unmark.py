@@ -4,6 +4,8 @@
 A run checks that the contexts have returned, handles orphans, updates the operator, and waits until all members vote.
 """
 
+from __future__ import annotations
+
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import asdict, replace
 from typing import Any, NamedTuple

@@ -5,6 +5,8 @@
 at that page.
 """
 
+from __future__ import annotations
+
 from dataclasses import dataclass
 from enum import Enum, auto
 

@@ -5,6 +5,8 @@ Each command that ``status`` offers is made in this file, so that one test can r
 risk. An argument ``database`` is ``namespace/name``.
 """
 
+from __future__ import annotations
+
 import json
 import re
 import shlex

@@ -1,6 +1,8 @@
 # Private to this collection.
 """Run a Pod in the control plane as a vantage, which checks which API servers the control plane reaches."""
 
+from __future__ import annotations
+
 from collections.abc import Iterator, Sequence
 from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass, field

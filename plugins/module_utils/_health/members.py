@@ -1,6 +1,8 @@
 # Private to this collection.
 """Find out whether the members in all contexts form one database."""
 
+from __future__ import annotations
+
 import time
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass

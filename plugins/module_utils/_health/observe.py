@@ -4,6 +4,8 @@
 This takes samples from many vantages, gives a verdict on each context, and calculates the quorum of each database.
 """
 
+from __future__ import annotations
+
 import time
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, replace

@@ -4,6 +4,8 @@
 The vantages are this host, a Pod of the control plane, and the Pods of the members.
 """
 
+from __future__ import annotations
+
 import math
 import random
 import time

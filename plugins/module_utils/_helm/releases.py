@@ -5,6 +5,8 @@ The records show which releases need no upgrade, without starting helm. In doubt
 Helm decides. A release whose last upgrade has failed or was killed is made ready for the next one.
 """
 
+from __future__ import annotations
+
 import base64
 import gzip
 import io

@@ -4,6 +4,8 @@
 Private keys stay in Secrets and never appear in output.
 """
 
+from __future__ import annotations
+
 import datetime
 import ipaddress
 import re

@@ -4,6 +4,8 @@
 The clients of different contexts share no state, and every request has a timeout.
 """
 
+from __future__ import annotations
+
 import builtins
 import copy
 import json

@@ -1,6 +1,8 @@
 # Private to this collection.
 """Read what identifies a cluster, how its API server is reached, and the addresses of its nodes."""
 
+from __future__ import annotations
+
 import base64
 import hashlib
 import re

@@ -4,6 +4,8 @@
 The function is pure.
 """
 
+from __future__ import annotations
+
 from typing import Any
 
 from .quantities import has_quantities

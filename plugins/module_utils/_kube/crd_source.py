@@ -1,6 +1,8 @@
 # Private to this collection.
 """Read the CRDs of KubeBlocks from a file, a directory or a URL, and read the record of the applied CRDs."""
 
+from __future__ import annotations
+
 import hashlib
 import json
 import re

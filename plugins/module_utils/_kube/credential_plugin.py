@@ -4,6 +4,8 @@
 The package kubernetes would run them without a time limit, and would send requests without a credential if they fail.
 """
 
+from __future__ import annotations
+
 import base64
 import json
 import os

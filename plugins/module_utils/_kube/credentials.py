@@ -1,6 +1,8 @@
 # Private to this collection.
 """Request and inspect tokens of ServiceAccounts, and check the permissions and the expiry of credentials."""
 
+from __future__ import annotations
+
 import base64
 import binascii
 import json

@@ -5,6 +5,8 @@ AWX sets some of these variables for a credential of type Kubernetes. They take 
 task, and also change its credential or its checks of certificates.
 """
 
+from __future__ import annotations
+
 import os
 import tempfile
 from pathlib import Path

@@ -1,6 +1,8 @@
 # Private to this collection.
 """Define the exceptions of this collection, and word their messages and hints."""
 
+from __future__ import annotations
+
 import re
 from typing import Any
 

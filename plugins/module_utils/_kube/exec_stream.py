@@ -4,6 +4,8 @@
 The output may be binary, and larger than the memory.
 """
 
+from __future__ import annotations
+
 import json
 import math
 import ssl

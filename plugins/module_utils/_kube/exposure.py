@@ -5,6 +5,8 @@ The functions are pure, except that ``is_on_internet`` resolves DNS names. The s
 documentation of the clouds. The scope ``internal`` means an address in the user's own network.
 """
 
+from __future__ import annotations
+
 import ipaddress
 import re
 import socket

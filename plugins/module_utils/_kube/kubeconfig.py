@@ -4,6 +4,8 @@
 Nothing is ever written back to a kubeconfig.
 """
 
+from __future__ import annotations
+
 import base64
 import copy
 import json

@@ -1,6 +1,8 @@
 # Private to this collection.
 """Parse, check and format addresses, URLs and ranges of addresses."""
 
+from __future__ import annotations
+
 import ipaddress
 import re
 from collections.abc import Iterable, Mapping

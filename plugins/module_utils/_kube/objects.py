@@ -4,6 +4,8 @@
 The difference also decides what ``--diff`` shows. The module further builds API paths, and decodes Secrets and YAML.
 """
 
+from __future__ import annotations
+
 import base64
 from collections.abc import Callable, Collection, Mapping, Sequence
 from contextlib import suppress

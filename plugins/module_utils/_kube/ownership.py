@@ -1,6 +1,8 @@
 # Private to this collection.
 """Distinguish the objects that this collection has created from those of others, which it must not change."""
 
+from __future__ import annotations
+
 from collections.abc import Iterable, Mapping
 from typing import Any
 

@@ -1,6 +1,8 @@
 # Private to this collection.
 """Query many contexts at once, so that a slow or dead context delays the others only until a deadline."""
 
+from __future__ import annotations
+
 import threading
 import time
 from collections.abc import Callable, Iterable, Sequence

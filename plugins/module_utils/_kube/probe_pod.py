@@ -6,6 +6,8 @@ termination message, so no permission to read logs is needed. The module also ha
 times and check API servers.
 """
 
+from __future__ import annotations
+
 import json
 import uuid
 from collections.abc import Callable, Iterator, Mapping, Sequence

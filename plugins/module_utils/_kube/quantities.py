@@ -4,6 +4,8 @@
 The functions are pure. Source: https://kubernetes.io/docs/reference/kubernetes-api/common-definitions/quantity/
 """
 
+from __future__ import annotations
+
 import re
 from collections.abc import Mapping
 from fractions import Fraction

@@ -1,6 +1,8 @@
 # Private to this collection.
 """Describe RBAC permissions, derive them from rules and charts, and turn them into access reviews."""
 
+from __future__ import annotations
+
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, replace
 from typing import Any

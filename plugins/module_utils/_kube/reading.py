@@ -5,6 +5,8 @@ Most runs of ``site`` find nothing to change. So several databases are first run
 whose reading comes to its end needs nothing else, and the others are then run again, one after the other.
 """
 
+from __future__ import annotations
+
 from collections.abc import Iterator
 from contextlib import contextmanager
 from contextvars import ContextVar

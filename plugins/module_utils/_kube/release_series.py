@@ -4,6 +4,8 @@
 All other code is written for 1.0. The source of these facts is the programs, charts and etcd addons of 1.0.2 and 0.9.0.
 """
 
+from __future__ import annotations
+
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any

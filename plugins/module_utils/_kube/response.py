@@ -4,6 +4,8 @@
 A response that is too large must not stop the run for the other clusters.
 """
 
+from __future__ import annotations
+
 import json
 import time
 from collections.abc import Callable, Mapping

@@ -1,6 +1,8 @@
 # Private to this collection.
 """Parse and compare version numbers."""
 
+from __future__ import annotations
+
 import re
 
 

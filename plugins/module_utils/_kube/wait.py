@@ -1,6 +1,8 @@
 # Private to this collection.
 """Poll until nothing is missing any more, and report the progress."""
 
+from __future__ import annotations
+
 import time
 from collections.abc import Callable, Sequence
 

@@ -4,6 +4,8 @@
 The private key of the CA is kept only in the control plane.
 """
 
+from __future__ import annotations
+
 import secrets
 from collections.abc import Collection
 from dataclasses import dataclass, field

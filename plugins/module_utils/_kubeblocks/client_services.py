@@ -1,6 +1,8 @@
 # Private to this collection.
 """Write the Services through which clients reach a database in one data plane."""
 
+from __future__ import annotations
+
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
 

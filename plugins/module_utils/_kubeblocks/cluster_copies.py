@@ -4,6 +4,8 @@
 With these copies, a new control plane can manage the members if the present control plane is lost.
 """
 
+from __future__ import annotations
+
 import json
 from collections.abc import Mapping
 from datetime import UTC, datetime

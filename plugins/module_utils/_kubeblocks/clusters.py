@@ -1,6 +1,8 @@
 # Private to this collection.
 """Read the Clusters of the control plane, and find their databases and where the members run."""
 
+from __future__ import annotations
+
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any

@@ -1,6 +1,8 @@
 # Private to this collection.
 """Read and write the record of contexts, which says which cluster each context leads to."""
 
+from __future__ import annotations
+
 import json
 from collections.abc import Mapping
 from typing import Any

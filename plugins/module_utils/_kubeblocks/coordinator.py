@@ -1,6 +1,8 @@
 # Private to this collection.
 """Define how a database gets a user in its coordinator, as the Patroni of a PostgreSQL does in etcd."""
 
+from __future__ import annotations
+
 from abc import ABC, abstractmethod
 from collections.abc import Callable
 

@@ -1,6 +1,8 @@
 # Private to this collection.
 """Read the user of a database from a Secret, and list the Secrets with which applications log in."""
 
+from __future__ import annotations
+
 from dataclasses import dataclass, field
 from typing import Any
 

@@ -1,6 +1,8 @@
 # Private to this collection.
 """Check that KubeBlocks offers the ComponentDefinition and the version that a new Cluster needs."""
 
+from __future__ import annotations
+
 from collections.abc import Mapping
 from typing import Any
 

@@ -6,6 +6,8 @@ the InstanceSet, and it only looks again when a Pod, a claim or the InstanceSet 
 before the last Service, as with slow API servers, the Cluster stays until the operator restarts.
 """
 
+from __future__ import annotations
+
 from collections.abc import Callable, Collection
 from contextlib import suppress
 from datetime import UTC, datetime

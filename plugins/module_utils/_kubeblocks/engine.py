@@ -4,6 +4,8 @@
 What only one of them has is called by its name. Functions that take a client or a module raise ApiError or ModuleError.
 """
 
+from __future__ import annotations
+
 from abc import abstractmethod
 from collections.abc import Mapping, Sequence
 from typing import Any

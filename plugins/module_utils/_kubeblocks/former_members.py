@@ -1,6 +1,8 @@
 # Private to this collection.
 """Find and stop former members that still run in a marked context while a new Cluster has their name."""
 
+from __future__ import annotations
+
 from collections.abc import Callable, Collection, Mapping, Sequence
 from typing import Any
 

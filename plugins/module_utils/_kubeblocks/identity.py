@@ -1,6 +1,8 @@
 # Private to this collection.
 """Verify which cluster each context leads to, before a module may write."""
 
+from __future__ import annotations
+
 import hashlib
 import json
 import os

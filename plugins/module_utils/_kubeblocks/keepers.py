@@ -4,6 +4,8 @@
 keeper_pod.py says what a keeper does.
 """
 
+from __future__ import annotations
+
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from functools import partial

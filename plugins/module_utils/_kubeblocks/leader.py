@@ -1,6 +1,8 @@
 # Private to this collection.
 """Move the leader of a database in the same way for both engines, and record if a person moves it from its home."""
 
+from __future__ import annotations
+
 from abc import ABC, abstractmethod
 from collections.abc import Collection, Mapping
 from dataclasses import dataclass

@@ -4,6 +4,8 @@
 rules/links.py explains what a link is.
 """
 
+from __future__ import annotations
+
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from itertools import product
 from typing import Any

@@ -4,6 +4,8 @@
 The record says who marked which context when and why, and what was known then.
 """
 
+from __future__ import annotations
+
 import base64
 import gzip
 import hashlib

@@ -1,6 +1,8 @@
 # Private to this collection.
 """Find the Pods of a database, and let its engine ask each member for its state."""
 
+from __future__ import annotations
+
 from collections.abc import Callable, Mapping
 from contextlib import suppress
 from http import HTTPStatus

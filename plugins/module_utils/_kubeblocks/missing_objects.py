@@ -1,6 +1,8 @@
 # Private to this collection.
 """Give a new cluster the ConfigMaps and Services of a database that the operator does not create there again."""
 
+from __future__ import annotations
+
 from collections.abc import Mapping
 from typing import Any
 

@@ -1,6 +1,8 @@
 # Private to this collection.
 """Read the operator's Deployments with their multi-cluster arguments, and check the operator's permissions."""
 
+from __future__ import annotations
+
 from collections.abc import Mapping, Sequence
 from typing import Any
 

@@ -1,6 +1,8 @@
 # Private to this collection.
 """Read and update the Secret with the operator's kubeconfig and its token for each data plane."""
 
+from __future__ import annotations
+
 import base64
 import datetime
 import hashlib

@@ -4,6 +4,8 @@
 The source of the operator's rules are the call sites in KubeBlocks 1.0.x, which was tested with exactly these rules.
 """
 
+from __future__ import annotations
+
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
 from typing import Any

@@ -1,6 +1,8 @@
 # Private to this collection.
 """Remove annotations from the template of the members' Pods, to which KubeBlocks 1.0 only ever adds."""
 
+from __future__ import annotations
+
 from collections.abc import Collection
 
 from .._kube.client import Client

@@ -1,6 +1,8 @@
 # Private to this collection.
 """Respect the termination policy DoNotTerminate, which keeps a database when somebody deletes its Cluster."""
 
+from __future__ import annotations
+
 from collections.abc import Mapping
 from typing import Any
 

@@ -4,6 +4,8 @@
 The record is written before any data is replaced.
 """
 
+from __future__ import annotations
+
 import json
 from collections.abc import Mapping
 from typing import Any, NotRequired, TypedDict

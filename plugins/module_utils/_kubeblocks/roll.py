@@ -4,6 +4,8 @@
 All progress of a roll can be read from the Pods, so the next run goes on where a killed run has ended.
 """
 
+from __future__ import annotations
+
 import time
 from abc import ABC, abstractmethod
 from collections import Counter

@@ -1,6 +1,8 @@
 # Private to this collection.
 """Read the Services that lead to the members of a database."""
 
+from __future__ import annotations
+
 from collections.abc import Iterable, Mapping
 from typing import Any
 

@@ -5,6 +5,8 @@ The agent of KubeBlocks 0.9 looks for the Cluster in its own data plane. If ther
 crashes.
 """
 
+from __future__ import annotations
+
 from collections.abc import Callable, Mapping
 from functools import partial
 from typing import Any

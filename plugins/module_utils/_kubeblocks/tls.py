@@ -5,6 +5,8 @@ Each step is written to the control plane first, together with what is left to d
 killed run has ended.
 """
 
+from __future__ import annotations
+
 import hashlib
 import time
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence

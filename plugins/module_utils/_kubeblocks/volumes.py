@@ -4,6 +4,8 @@
 The caller must decide whether a member may lose its old volume.
 """
 
+from __future__ import annotations
+
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass

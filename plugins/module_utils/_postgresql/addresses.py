@@ -1,6 +1,8 @@
 # Private to this collection.
 """Try the local address of a PostgreSQL in each data plane, as a client there would."""
 
+from __future__ import annotations
+
 import time
 from collections.abc import Mapping
 from contextlib import suppress

@@ -1,6 +1,8 @@
 # Private to this collection.
 """Let the last member of a PostgreSQL go on alone, if the other two are lost for good."""
 
+from __future__ import annotations
+
 from collections.abc import Mapping
 from typing import Any
 

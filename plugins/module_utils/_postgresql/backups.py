@@ -4,6 +4,8 @@
 Only Pods talk to the store. The Ansible host never does.
 """
 
+from __future__ import annotations
+
 import base64
 import io
 import json

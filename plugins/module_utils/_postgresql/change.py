@@ -1,6 +1,8 @@
 # Private to this collection.
 """Change an existing PostgreSQL: first its volumes, then its parameters and members, and its proxies last."""
 
+from __future__ import annotations
+
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import asdict, dataclass, replace
 from functools import cache, partial

@@ -1,6 +1,8 @@
 # Private to this collection.
 """Check what is requested of a PostgreSQL, and write its Kubernetes objects."""
 
+from __future__ import annotations
+
 import secrets
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace

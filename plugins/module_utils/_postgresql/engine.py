@@ -1,6 +1,8 @@
 # Private to this collection.
 """Provide PostgreSQL with Patroni as a database engine for the playbooks."""
 
+from __future__ import annotations
+
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from typing import Any

@@ -4,6 +4,8 @@
 See rules/fence.py for the danger.
 """
 
+from __future__ import annotations
+
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 

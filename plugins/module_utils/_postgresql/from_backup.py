@@ -4,6 +4,8 @@
 The field ``restore`` of the setup is set until the restore is finished.
 """
 
+from __future__ import annotations
+
 from collections.abc import Callable, Mapping
 from dataclasses import replace
 from typing import Any

@@ -1,6 +1,8 @@
 # Private to this collection.
 """Move the primary of a PostgreSQL to its home."""
 
+from __future__ import annotations
+
 from collections.abc import Callable, Mapping
 from contextlib import ExitStack
 from typing import Any

@@ -1,6 +1,8 @@
 # Private to this collection.
 """Move the primary of a PostgreSQL to another member by a switchover of Patroni."""
 
+from __future__ import annotations
+
 import time
 from collections.abc import Callable, Mapping
 from contextlib import suppress

@@ -1,6 +1,8 @@
 # Private to this collection.
 """Connect the members of a PostgreSQL through load balancers, if the clusters have no mesh."""
 
+from __future__ import annotations
+
 from collections.abc import Mapping
 from typing import Any
 

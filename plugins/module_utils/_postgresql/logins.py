@@ -1,6 +1,8 @@
 # Private to this collection.
 """Keep the passwords of users in the record of logins, and write the Secrets for their applications."""
 
+from __future__ import annotations
+
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, field, replace

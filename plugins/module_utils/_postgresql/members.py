@@ -1,6 +1,8 @@
 # Private to this collection.
 """Read all that ``site`` and ``repair`` need to know about the members, with one command in each member."""
 
+from __future__ import annotations
+
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 

@@ -4,6 +4,8 @@
 They are not accounts of KubeBlocks, for which a new control plane would make other passwords.
 """
 
+from __future__ import annotations
+
 import hashlib
 import secrets
 from collections.abc import Collection, Mapping

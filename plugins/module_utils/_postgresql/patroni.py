@@ -5,6 +5,8 @@ Each command goes through the API server of the member's own cluster. An argumen
 Patroni and the guard get for their answers, and the whole command may take several times as long.
 """
 
+from __future__ import annotations
+
 import json
 import re
 import statistics

@@ -1,6 +1,8 @@
 # Private to this collection.
 """Find the reasons for which a new PostgreSQL would be refused, before the operator and its etcd exist."""
 
+from __future__ import annotations
+
 from collections.abc import Mapping
 from dataclasses import replace
 from typing import Any

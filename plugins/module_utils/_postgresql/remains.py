@@ -4,6 +4,8 @@
 The record of setups, a ConfigMap in the operator's namespace of the control plane, says what there is to delete.
 """
 
+from __future__ import annotations
+
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import nullcontext
 from dataclasses import replace

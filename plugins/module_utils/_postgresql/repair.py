@@ -1,6 +1,8 @@
 # Private to this collection.
 """Repair the members of a PostgreSQL, beginning with the cures that delete nothing."""
 
+from __future__ import annotations
+
 import time
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import ExitStack

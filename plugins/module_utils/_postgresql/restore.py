@@ -4,6 +4,8 @@
 The origin is the database whose backups are restored.
 """
 
+from __future__ import annotations
+
 import json
 import re
 import secrets

@@ -1,6 +1,8 @@
 # Private to this collection.
 """Replace the members of a PostgreSQL one after the other, until all run as its setup says."""
 
+from __future__ import annotations
+
 import time
 from collections.abc import Callable, Mapping
 from contextlib import suppress

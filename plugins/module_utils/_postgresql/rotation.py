@@ -5,6 +5,8 @@ First all Pods get the new passwords beside the old ones. Then the servers get t
 places in the Secret, and the old ones are removed.
 """
 
+from __future__ import annotations
+
 from collections.abc import Callable, Mapping, Sequence
 from functools import partial
 from typing import Any

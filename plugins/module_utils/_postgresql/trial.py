@@ -1,6 +1,8 @@
 # Private to this collection.
 """Run the trial, in which the image and PostgreSQL itself check a setup before any member gets it."""
 
+from __future__ import annotations
+
 import json
 from collections.abc import Sequence
 from dataclasses import replace

@@ -1,6 +1,8 @@
 # Private to this collection.
 """Give a running PostgreSQL the users, SQL databases, extensions and slots of the inventory."""
 
+from __future__ import annotations
+
 import json
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from contextlib import suppress

@@ -1,6 +1,8 @@
 # Private to this collection.
 """Enlarge the volumes of a PostgreSQL, and take a member's data away only when both others have all of it."""
 
+from __future__ import annotations
+
 import re
 from collections.abc import Callable, Collection, Iterator, Mapping
 from contextlib import contextmanager, suppress

@@ -1,6 +1,8 @@
 # Private to this collection.
 """Query every context for the facts that preflight checks, without changing any object."""
 
+from __future__ import annotations
+
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any, cast

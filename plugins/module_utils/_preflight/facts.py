@@ -1,6 +1,8 @@
 # Private to this collection.
 """Read the facts of one cluster for preflight: nodes, storage, namespaces and existing objects of KubeBlocks."""
 
+from __future__ import annotations
+
 import datetime
 import hashlib
 import json

@@ -6,6 +6,8 @@ round trips to the others. A data plane uses a running member of an etcd if it h
 short-lived Pod, is created.
 """
 
+from __future__ import annotations
+
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any

@@ -4,6 +4,8 @@
 The module also lists the NetworkPolicies and quotas of their namespaces. Nothing is created.
 """
 
+from __future__ import annotations
+
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from functools import partial
 from itertools import product

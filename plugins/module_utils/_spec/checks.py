@@ -1,6 +1,8 @@
 # Private to this collection.
 """Declare the options of the modules that check and show: preflight, status, endpoints and metrics."""
 
+from __future__ import annotations
+
 from dataclasses import dataclass
 from typing import Any
 

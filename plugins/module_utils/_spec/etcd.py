@@ -1,6 +1,8 @@
 # Private to this collection.
 """Declare what a user can ask for in an etcd, and the options of the modules that create one."""
 
+from __future__ import annotations
+
 from dataclasses import dataclass
 from typing import Any, ClassVar
 

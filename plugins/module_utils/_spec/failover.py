@@ -1,6 +1,8 @@
 # Private to this collection.
 """Declare the options of the modules that observe clusters, and mark them."""
 
+from __future__ import annotations
+
 from dataclasses import dataclass
 
 from .option import option, with_default

@@ -1,6 +1,8 @@
 # Private to this collection.
 """Declare the options of the modules that install the operator, and prepare the data planes."""
 
+from __future__ import annotations
+
 from dataclasses import dataclass
 from typing import Any, ClassVar
 

@@ -1,6 +1,8 @@
 # Private to this collection.
 """Declare the options of the modules for the mesh and for MetalLB."""
 
+from __future__ import annotations
+
 from dataclasses import dataclass
 from typing import Any, ClassVar
 

@@ -1,6 +1,8 @@
 # Private to this collection.
 """Declare the options of the modules that back up, restore, repair, switch over and uninstall databases."""
 
+from __future__ import annotations
+
 from dataclasses import dataclass
 
 from .option import Spec, option

@@ -7,6 +7,8 @@ This file makes Ansible's argument spec and the typed record from such a class. 
 documentation, and the roles' defaults and argument specs. The functions are pure.
 """
 
+from __future__ import annotations
+
 import re
 from collections.abc import Mapping, Sequence
 from copy import deepcopy

@@ -1,6 +1,8 @@
 # Private to this collection.
 """Declare what a user can ask for in a PostgreSQL."""
 
+from __future__ import annotations
+
 from dataclasses import dataclass
 from typing import Any
 

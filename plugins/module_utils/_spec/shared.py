@@ -1,6 +1,8 @@
 # Private to this collection.
 """Declare the options that many modules have: the clusters of the inventory, and the name of a database."""
 
+from __future__ import annotations
+
 from dataclasses import dataclass
 from typing import Any, ClassVar
 

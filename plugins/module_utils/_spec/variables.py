@@ -5,6 +5,8 @@ Each field has the whole name of its variable. A variable without a default is r
 of a role are not visible. Only ``make generate`` reads this file.
 """
 
+from __future__ import annotations
+
 from dataclasses import dataclass
 from typing import Any
 

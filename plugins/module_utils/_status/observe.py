@@ -1,6 +1,8 @@
 # Private to this collection.
 """Read all that ``status`` shows from the clusters: the operator, the members, and what lies around them."""
 
+from __future__ import annotations
+
 import time
 from collections.abc import Mapping, Sequence
 from contextlib import suppress

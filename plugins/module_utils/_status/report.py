@@ -1,6 +1,8 @@
 # Private to this collection.
 """Turn what ``status`` has observed into its findings, and into the table and the data of its result."""
 
+from __future__ import annotations
+
 import time
 from collections.abc import Sequence
 from contextlib import suppress

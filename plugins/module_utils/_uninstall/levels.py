@@ -5,6 +5,8 @@ Every function can be repeated. All of them work through a Remover, so check mod
 errors are ApiError or ModuleError.
 """
 
+from __future__ import annotations
+
 from collections.abc import Collection, Mapping, Sequence
 from itertools import product
 

@@ -4,6 +4,8 @@
 The journal is a file on this host, because ``uninstall`` deletes the records in the control plane on its way.
 """
 
+from __future__ import annotations
+
 import json
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import asdict, dataclass, field, replace

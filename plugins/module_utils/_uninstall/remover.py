@@ -1,6 +1,8 @@
 # Private to this collection.
 """Delete objects and Helm releases in one cluster, or in check mode only say what would be deleted."""
 
+from __future__ import annotations
+
 import time
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field

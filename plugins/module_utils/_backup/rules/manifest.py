@@ -4,6 +4,8 @@
 A snapshot without a manifest, or whose manifest is not in the state COMPLETE, is not a backup. The functions are pure.
 """
 
+from __future__ import annotations
+
 import datetime
 import json
 import re

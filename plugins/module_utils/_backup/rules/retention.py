@@ -5,6 +5,8 @@ An etcd is identified by its cluster ID here, so a database that was created aga
 pure.
 """
 
+from __future__ import annotations
+
 import datetime
 from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence

@@ -5,6 +5,8 @@ The functions are pure. A member is here a cluster of the mesh. The mesh API is 
 to which the other clusters connect.
 """
 
+from __future__ import annotations
+
 import ipaddress
 import re
 from collections.abc import Callable, Iterable, Sequence

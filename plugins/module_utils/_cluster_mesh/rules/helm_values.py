@@ -4,6 +4,8 @@
 The values are complete, sorted and the same in each run. The functions are pure.
 """
 
+from __future__ import annotations
+
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any

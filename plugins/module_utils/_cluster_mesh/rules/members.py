@@ -5,6 +5,8 @@ Cilium keeps the list of peers in Secrets, with an entry under the name of each 
 ``name.suffix``. A disconnected cluster is taken out in a way that lets its entries be restored. The functions are pure.
 """
 
+from __future__ import annotations
+
 import ipaddress
 from collections.abc import Collection, Iterable, Mapping
 from typing import Any

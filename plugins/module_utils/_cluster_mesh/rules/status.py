@@ -5,6 +5,8 @@ An agent's ``ready`` describes the kvstoremesh of its own cluster, and stays tru
 and the agents' probes of nodes are used too. A probe that was never made proves nothing. The functions are pure.
 """
 
+from __future__ import annotations
+
 import datetime
 import math
 import re

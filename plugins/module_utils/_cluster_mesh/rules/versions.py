@@ -4,6 +4,8 @@
 The source of these facts is the rendered charts 1.17.18, 1.18.12, 1.19.6 and 1.20.0.
 """
 
+from __future__ import annotations
+
 from dataclasses import dataclass
 
 from ..._kube.versions import parse_minor

@@ -1,6 +1,8 @@
 # Private to this collection.
 """Repair an etcd: its missing Kubernetes objects, its volumes, its members and its space."""
 
+from __future__ import annotations
+
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from typing import Any

@@ -1,6 +1,8 @@
 # Private to this collection.
 """Read and empty the disks of etcd members, and start members by hand, with scripts in their Pods."""
 
+from __future__ import annotations
+
 import shlex
 import time
 from collections.abc import Mapping, Sequence

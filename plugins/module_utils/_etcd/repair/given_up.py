@@ -5,6 +5,8 @@ They may still be a majority of their old etcd. Then they would elect a leader, 
 without data, until the playbook ``repair`` adds them to the new etcd.
 """
 
+from __future__ import annotations
+
 import time
 from collections.abc import Collection, Mapping, Sequence
 from contextlib import nullcontext

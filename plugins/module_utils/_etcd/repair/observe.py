@@ -1,6 +1,8 @@
 # Private to this collection.
 """Observe an etcd that may need a repair: the member list of its quorum, and the data on each disk."""
 
+from __future__ import annotations
+
 import time
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace

@@ -5,6 +5,8 @@ That can be other data than on its disk: when the files are renamed, etcd goes o
 check needs no user, and also works if etcd answers no clients because it was started without a quorum.
 """
 
+from __future__ import annotations
+
 import base64
 from dataclasses import dataclass, replace
 

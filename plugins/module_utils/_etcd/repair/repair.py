@@ -1,6 +1,8 @@
 # Private to this collection.
 """Repair the members of an etcd one step at a time, and observe all members again after each step."""
 
+from __future__ import annotations
+
 import time
 from dataclasses import dataclass
 

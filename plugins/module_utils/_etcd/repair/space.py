@@ -1,6 +1,8 @@
 # Private to this collection.
 """Make room in an etcd that has reached its quota."""
 
+from __future__ import annotations
+
 from ..._kube.errors import ApiError, ModuleError
 from ..._kube.wait import wait_until
 from ..._module import Module

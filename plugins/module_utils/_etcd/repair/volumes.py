@@ -1,6 +1,8 @@
 # Private to this collection.
 """Give an etcd member a new volume in place of one that is full, broken, lost or too small."""
 
+from __future__ import annotations
+
 from ..._kube.client import Client
 from ..._kube.errors import ModuleError
 from ..._kube.ownership import is_being_deleted

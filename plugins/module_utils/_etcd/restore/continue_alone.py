@@ -1,6 +1,8 @@
 # Private to this collection.
 """Continue an etcd that has lost its quorum from the one member that has the latest data."""
 
+from __future__ import annotations
+
 import secrets
 from collections.abc import Collection, Sequence
 from typing import Any

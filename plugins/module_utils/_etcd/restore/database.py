@@ -1,6 +1,8 @@
 # Private to this collection.
 """Give both kinds of restore the same access to an etcd and its clusters."""
 
+from __future__ import annotations
+
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager, nullcontext
 from dataclasses import dataclass, replace

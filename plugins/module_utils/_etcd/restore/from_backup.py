@@ -1,6 +1,8 @@
 # Private to this collection.
 """Restore a backup into all members of a new etcd, whose clusters may be others than those of the backup."""
 
+from __future__ import annotations
+
 import secrets
 from collections.abc import Callable, Mapping
 from pathlib import Path

@@ -1,6 +1,8 @@
 # Private to this collection.
 """Replace the data of an etcd member by restored data, and keep its own data in another folder of its volume."""
 
+from __future__ import annotations
+
 from contextlib import closing
 from dataclasses import replace
 from pathlib import Path

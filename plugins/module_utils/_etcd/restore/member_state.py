@@ -5,6 +5,8 @@ No user is needed: with authentication enabled, a user could only log in while t
 clients needed: an etcd that has started without a quorum answers no client at all, although it has all its data.
 """
 
+from __future__ import annotations
+
 from collections.abc import Collection
 from dataclasses import dataclass
 

@@ -1,6 +1,8 @@
 # Private to this collection.
 """Find out which members of an etcd respond, and whether they have a quorum."""
 
+from __future__ import annotations
+
 from collections.abc import Collection, Mapping
 from dataclasses import dataclass, replace
 

@@ -4,6 +4,8 @@
 The functions are pure, except that some change the Cluster that they are given.
 """
 
+from __future__ import annotations
+
 import json
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any

@@ -6,6 +6,8 @@ member IDs. Members of a deleted Cluster that return would join the new etcd and
 own token. The functions are pure.
 """
 
+from __future__ import annotations
+
 from typing import Any
 
 from ..._kube.ownership import OWN_LABELS

@@ -5,6 +5,8 @@
 functions are pure.
 """
 
+from __future__ import annotations
+
 from collections import Counter
 from collections.abc import Mapping, Sequence
 from itertools import combinations

@@ -5,6 +5,8 @@ KubeBlocks' agent in each Pod runs programs for anybody who reaches it. The oper
 collection does itself, and goes on if it cannot move the leader before a restart. The functions are pure.
 """
 
+from __future__ import annotations
+
 from collections.abc import Mapping, Sequence
 from itertools import product
 from typing import Any

@@ -4,6 +4,8 @@
 An etcd that has reached its quota accepts no more writes. The functions are pure.
 """
 
+from __future__ import annotations
+
 import re
 from collections.abc import Mapping, Sequence
 

@@ -6,6 +6,8 @@ lost in that context without an error. The policy denies such changes. Clusters 
 OpsRequests only name a Cluster, so the names of the affected Clusters are part of the policy. The functions are pure.
 """
 
+from __future__ import annotations
+
 import json
 from collections.abc import Sequence
 from contextlib import suppress

@@ -6,6 +6,8 @@ but its verdict is ignored. If no new context is marked, the operator does not r
 checked. The functions are pure.
 """
 
+from __future__ import annotations
+
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any

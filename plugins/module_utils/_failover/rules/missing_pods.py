@@ -4,6 +4,8 @@
 The functions are pure.
 """
 
+from __future__ import annotations
+
 from dataclasses import dataclass
 
 from ..._kubeblocks.rules.quorum import quorum

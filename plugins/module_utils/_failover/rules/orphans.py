@@ -5,6 +5,8 @@ Objects that all members share exist in every context of a placement, even witho
 it is if the placement is reordered. Neither of these is an orphan. The functions are pure.
 """
 
+from __future__ import annotations
+
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any

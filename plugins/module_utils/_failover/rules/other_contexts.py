@@ -4,6 +4,8 @@
 The operator restarts after each change of the marks. The functions are pure.
 """
 
+from __future__ import annotations
+
 from collections.abc import Collection, Mapping
 
 from ..._findings.finding import Finding

@@ -6,6 +6,8 @@ Pod in a marked context, and not replace lost Pods after it until failback. Noth
 because scaling is denied while a context is marked. The functions are pure.
 """
 
+from __future__ import annotations
+
 from collections.abc import Collection, Mapping
 from typing import Any
 

@@ -6,6 +6,8 @@ stops reconciling the database but still reports it as healthy. With a Service o
 context, it reports the true status. The functions are pure.
 """
 
+from __future__ import annotations
+
 from collections.abc import Collection, Mapping, Sequence
 from typing import Any
 

@@ -5,6 +5,8 @@ The checks are needed because the operator would start another member wherever i
 expects. The functions are pure.
 """
 
+from __future__ import annotations
+
 import json
 import re
 from collections.abc import Collection, Iterable, Mapping, Sequence

@@ -5,6 +5,8 @@ If the operator does not start without a mark, ``_failover/rollback.py`` restore
 The functions are pure.
 """
 
+from __future__ import annotations
+
 from collections import Counter
 from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass, field

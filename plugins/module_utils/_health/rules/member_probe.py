@@ -4,6 +4,8 @@
 The functions are pure.
 """
 
+from __future__ import annotations
+
 from collections.abc import Mapping
 
 from ..._kubeblocks.rules.database import Database

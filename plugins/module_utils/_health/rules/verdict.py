@@ -5,6 +5,8 @@ A vantage is this host, or a context whose Pods were queried. A vantage that cou
 that is isolated is ignored. What a context observes of its own members is ignored too. The functions are pure.
 """
 
+from __future__ import annotations
+
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, field
 from enum import StrEnum

@@ -5,6 +5,8 @@ People share data planes with others, and an attacker may control one of them. S
 The functions are pure.
 """
 
+from __future__ import annotations
+
 import hashlib
 import json
 from collections.abc import Collection, Iterable, Mapping

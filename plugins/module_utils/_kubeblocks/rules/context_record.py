@@ -4,6 +4,8 @@
 A cluster is identified by the UID of its namespace kube-system. The functions are pure.
 """
 
+from __future__ import annotations
+
 from collections.abc import Collection, Iterable, Mapping
 from dataclasses import dataclass
 from typing import Any

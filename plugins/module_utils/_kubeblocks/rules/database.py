@@ -1,6 +1,8 @@
 # Private to this collection.
 """Describe a database, the names of its members and their placement."""
 
+from __future__ import annotations
+
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any

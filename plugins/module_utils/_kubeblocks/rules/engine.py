@@ -1,6 +1,8 @@
 # Private to this collection.
 """Define what the playbooks need to know about a database engine without asking a cluster."""
 
+from __future__ import annotations
+
 import posixpath
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Mapping, Sequence

@@ -6,6 +6,8 @@ a field gets another meaning. An earlier release then still shows the status, bu
 pure.
 """
 
+from __future__ import annotations
+
 from collections.abc import Mapping
 from dataclasses import fields
 from typing import Any

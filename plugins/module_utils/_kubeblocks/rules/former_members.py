@@ -4,6 +4,8 @@
 The operator did not update that context, so these former members are still there. The functions are pure.
 """
 
+from __future__ import annotations
+
 from collections.abc import Collection, Mapping
 from typing import Any
 

@@ -4,6 +4,8 @@
 The functions are pure.
 """
 
+from __future__ import annotations
+
 from collections.abc import Sequence
 
 from ..._context_names import is_valid_name

@@ -4,6 +4,8 @@
 keeper_pod.py says what a keeper does. The functions are pure.
 """
 
+from __future__ import annotations
+
 import inspect
 import json
 from collections.abc import Mapping, Sequence

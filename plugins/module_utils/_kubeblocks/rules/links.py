@@ -6,6 +6,8 @@ leads to the member's load balancer. So programs and certificates use the same n
 changes only links. The functions are pure.
 """
 
+from __future__ import annotations
+
 from collections.abc import Collection, Iterable, Mapping
 from dataclasses import dataclass
 from typing import Any

@@ -6,6 +6,8 @@ of the clusters has the object. So a cluster that replaces another never gets th
 start. The functions are pure.
 """
 
+from __future__ import annotations
+
 import json
 from collections import Counter
 from collections.abc import Collection, Iterable, Mapping, Sequence

@@ -4,6 +4,8 @@
 A mark changes one argument and nothing else. The functions are pure.
 """
 
+from __future__ import annotations
+
 import copy
 import json
 from collections.abc import Callable, Collection, Mapping, Sequence

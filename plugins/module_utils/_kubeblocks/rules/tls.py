@@ -5,6 +5,8 @@ Each database has a CA of its own, because etcd lets in whatever its CA has sign
 The functions are pure.
 """
 
+from __future__ import annotations
+
 import base64
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass

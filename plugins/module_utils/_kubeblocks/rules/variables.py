@@ -4,6 +4,8 @@
 No message shows the value of a variable, because that could be a password. The functions are pure.
 """
 
+from __future__ import annotations
+
 import json
 import math
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence

@@ -5,6 +5,8 @@ The passwords of these accounts are in one Secret. During a change of passwords,
 an account, under a key such as ``postgres.other``. The functions are pure.
 """
 
+from __future__ import annotations
+
 import base64
 import hashlib
 import hmac

@@ -4,6 +4,8 @@
 An argument ``backup`` is the module option of that name. The functions are pure.
 """
 
+from __future__ import annotations
+
 import json
 import math
 import re

@@ -4,6 +4,8 @@
 Each check returns a list of findings, which is empty if all is well. The functions are pure.
 """
 
+from __future__ import annotations
+
 import json
 import re
 from collections.abc import Mapping, Sequence

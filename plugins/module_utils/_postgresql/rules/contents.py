@@ -8,6 +8,8 @@ objects there, the script may run the team's code. PostgreSQL calls the extensio
 The functions are pure.
 """
 
+from __future__ import annotations
+
 import re
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field

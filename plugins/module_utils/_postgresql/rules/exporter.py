@@ -4,6 +4,8 @@
 The exporter has a Pod of its own, so that no member depends on it. The functions are pure.
 """
 
+from __future__ import annotations
+
 from collections.abc import Mapping
 from typing import Any
 

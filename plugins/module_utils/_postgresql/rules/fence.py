@@ -7,6 +7,8 @@ twice. Then two pairs of members could each be a majority, and one pair could co
 The functions are pure.
 """
 
+from __future__ import annotations
+
 from collections.abc import Collection, Mapping, Sequence
 
 from .changes import Members

@@ -4,6 +4,8 @@
 The functions are pure.
 """
 
+from __future__ import annotations
+
 import base64
 import json
 from collections.abc import Iterable, Mapping

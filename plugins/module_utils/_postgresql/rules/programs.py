@@ -4,6 +4,8 @@
 The functions are pure.
 """
 
+from __future__ import annotations
+
 import inspect
 from collections.abc import Iterable
 from functools import cache

@@ -4,6 +4,8 @@
 A proxy has HAProxy, which asks the guards where the primary is, and PgBouncer. The functions are pure.
 """
 
+from __future__ import annotations
+
 import json
 import shlex
 from collections.abc import Mapping, Sequence

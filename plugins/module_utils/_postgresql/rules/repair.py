@@ -5,6 +5,8 @@ Whether the member may lose its data is decided in changes.py. An argument ``sta
 member, with the latest last. The functions are pure.
 """
 
+from __future__ import annotations
+
 from collections.abc import Sequence
 
 from ..._guard.election.election import EMPTY, STANDBY, STARTING, STOPPED, WARM

@@ -5,6 +5,8 @@ An entry is one item of a list in the inventory, such as ``postgresql_users``. A
 The functions are pure.
 """
 
+from __future__ import annotations
+
 import json
 import re
 from collections import Counter

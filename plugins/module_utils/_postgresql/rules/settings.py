@@ -4,6 +4,8 @@
 "Settings" are Patroni's dynamic configuration, which is in the coordinator. The functions are pure.
 """
 
+from __future__ import annotations
+
 import json
 import shlex
 from collections.abc import Mapping

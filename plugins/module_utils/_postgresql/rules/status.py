@@ -4,6 +4,8 @@
 An argument ``key`` is the ``namespace/name`` of the database. The functions are pure.
 """
 
+from __future__ import annotations
+
 from collections.abc import Iterator, Mapping, Sequence
 from functools import partial
 from itertools import permutations

@@ -4,6 +4,8 @@
 The functions are pure. Their argument ``name`` is the host of the inventory that the findings name.
 """
 
+from __future__ import annotations
+
 import ipaddress
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import Any

@@ -1,6 +1,8 @@
 # Private to this collection.
 """Define the facts of one context, as preflight reads and checks them."""
 
+from __future__ import annotations
+
 from typing import Any, TypedDict
 
 

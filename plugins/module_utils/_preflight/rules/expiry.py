@@ -4,6 +4,8 @@
 The functions are pure, because they get the remaining seconds as arguments.
 """
 
+from __future__ import annotations
+
 from collections.abc import Mapping
 
 from ..._findings.finding import Finding, Severity

@@ -5,6 +5,8 @@ The tests cover the connections from the control plane to the data planes, and t
 functions are pure.
 """
 
+from __future__ import annotations
+
 from collections.abc import Mapping, Sequence
 from statistics import median
 from typing import Any

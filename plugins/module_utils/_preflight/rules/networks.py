@@ -4,6 +4,8 @@
 The functions are pure.
 """
 
+from __future__ import annotations
+
 import ipaddress
 from collections.abc import Iterable, Mapping, Sequence
 from itertools import combinations

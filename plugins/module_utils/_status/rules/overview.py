@@ -4,6 +4,8 @@
 docs/reference/metrics.md describes the keys. None stands for what is unknown. The functions are pure.
 """
 
+from __future__ import annotations
+
 from collections.abc import Iterator, Mapping, Sequence
 from itertools import combinations, permutations
 from typing import Any

@@ -5,6 +5,8 @@ etcd writes its member ID and cluster ID into the beginning of each file of its 
 known even if etcd cannot start, and they decide whether the data may be deleted. The functions are pure.
 """
 
+from __future__ import annotations
+
 import base64
 import binascii
 from collections.abc import Iterable, Iterator, Mapping

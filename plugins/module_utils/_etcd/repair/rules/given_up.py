@@ -4,6 +4,8 @@
 The functions are pure.
 """
 
+from __future__ import annotations
+
 from dataclasses import dataclass
 
 # The states of a member that was given up:

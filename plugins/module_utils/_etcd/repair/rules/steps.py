@@ -6,6 +6,8 @@ remove the members that cannot return, then add one learner, empty its disk, sta
 pure.
 """
 
+from __future__ import annotations
+
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
 

@@ -5,6 +5,8 @@ The data of that database is replaced, so the database must be new. Then a wrong
 functions are pure.
 """
 
+from __future__ import annotations
+
 from collections.abc import Sequence
 
 from ...._findings.finding import Finding

@@ -4,6 +4,8 @@
 The functions are pure.
 """
 
+from __future__ import annotations
+
 # What an earlier run has left in a volume:
 # - NONE: nothing.
 # - OUTDATED: something that is incomplete, belongs to another restore, or is from before the member's last write.

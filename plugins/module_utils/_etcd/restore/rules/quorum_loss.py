@@ -5,6 +5,8 @@ This gives up the other members, with all writes that only they have. It is refu
 functions are pure.
 """
 
+from __future__ import annotations
+
 from collections.abc import Collection, Sequence
 from dataclasses import dataclass, replace
 from enum import StrEnum
