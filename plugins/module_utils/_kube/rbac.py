@@ -96,8 +96,8 @@ def get_chart_permissions(objects: Iterable[Mapping[str, Any]], namespace: str) 
     """Return the permissions that Helm needs to install and upgrade these rendered objects, sorted and distinct.
 
     Each kind needs ``get``, ``create``, ``patch`` and ``delete``. ``namespace`` is for namespaced objects that name
-    none. To wait, Helm also lists and watches Jobs, and lists the ReplicaSets of Deployments. Roles need ``escalate``
-    and bindings ``bind``, because the user would otherwise need all permissions of the role.
+    none. To wait, Helm 4 also lists and watches each kind, and lists the ReplicaSets and Pods of Deployments. Roles need
+    ``escalate`` and bindings ``bind``, because the user would otherwise need all permissions of the role.
     """
     needed: list[Permission] = []
     for body in objects:
@@ -105,11 +105,11 @@ def get_chart_permissions(objects: Iterable[Mapping[str, Any]], namespace: str) 
         kind = str(body["kind"])
         own = body.get("metadata", {}).get("namespace") or namespace
         where = "" if kind in _CLUSTER_SCOPED or group.endswith(".kubeblocks.io") else own
-        verbs = ["get", "create", "patch", "delete"]
-        if kind == "Job":
-            verbs += ["list", "watch"]
+        verbs = ["get", "list", "watch", "create", "patch", "delete"]
         if kind == "Deployment":
             needed += make_permissions("apps", "replicasets", ("list",), namespace=where)
+        if kind in ("Deployment", "StatefulSet"):
+            needed += make_permissions("", "pods", ("list",), namespace=where)
         if kind in ("Role", "ClusterRole"):
             verbs.append("escalate")
         if kind in ("RoleBinding", "ClusterRoleBinding"):
