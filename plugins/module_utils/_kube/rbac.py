@@ -96,7 +96,7 @@ def get_chart_permissions(objects: Iterable[Mapping[str, Any]], namespace: str) 
     """Return the permissions that Helm needs to install and upgrade these rendered objects, sorted and distinct.
 
     Each kind needs ``get``, ``create``, ``patch`` and ``delete``. ``namespace`` is for namespaced objects that name
-    none. To wait, Helm 4 also lists and watches each kind, and lists the ReplicaSets and Pods of Deployments. Roles need
+    none. To wait, Helm 4 also lists and watches each kind, and lists the ReplicaSets and Pods of workloads. Roles need
     ``escalate`` and bindings ``bind``, because the user would otherwise need all permissions of the role.
     """
     needed: list[Permission] = []

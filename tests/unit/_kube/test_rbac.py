@@ -19,45 +19,45 @@ def make_object(api_version: str, kind: str, **more: Any) -> dict[str, Any]:
     return {"apiVersion": api_version, "kind": kind, "metadata": {"name": "x"}, **more}
 
 
+VERBS = ("get", "list", "watch", "create", "patch", "delete")
 # Name → object of a chart, needed permissions.
 CHARTS: dict[str, tuple[dict[str, Any], set[str]]] = {
     "in the release's namespace": (
         make_object("v1", "ConfigMap"),
-        {f"{verb} configmaps in namespace kb" for verb in ("get", "create", "patch", "delete")},
+        {f"{verb} configmaps in namespace kb" for verb in VERBS},
     ),
     "in another namespace": (
         make_object("v1", "ConfigMap", metadata={"name": "x", "namespace": "other"}),
-        {f"{verb} configmaps in namespace other" for verb in ("get", "create", "patch", "delete")},
+        {f"{verb} configmaps in namespace other" for verb in VERBS},
     ),
     "cluster-scoped": (
         make_object("storage.k8s.io/v1", "StorageClass"),
-        {f"{verb} storageclasses.storage.k8s.io" for verb in ("get", "create", "patch", "delete")},
+        {f"{verb} storageclasses.storage.k8s.io" for verb in VERBS},
     ),
     "of KubeBlocks": (
         make_object("apps.kubeblocks.io/v1", "ComponentDefinition"),
-        {f"{verb} componentdefinitions.apps.kubeblocks.io" for verb in ("get", "create", "patch", "delete")},
+        {f"{verb} componentdefinitions.apps.kubeblocks.io" for verb in VERBS},
     ),
     "a hook": (
         make_object("batch/v1", "Job"),
-        {f"{verb} jobs.batch in namespace kb" for verb in ("get", "create", "patch", "delete", "list", "watch")},
+        {f"{verb} jobs.batch in namespace kb" for verb in VERBS},
     ),
     "a Deployment": (
         make_object("apps/v1", "Deployment"),
-        {f"{verb} deployments.apps in namespace kb" for verb in ("get", "create", "patch", "delete")}
-        | {"list replicasets.apps in namespace kb"},
+        {f"{verb} deployments.apps in namespace kb" for verb in VERBS}
+        | {"list replicasets.apps in namespace kb", "list pods in namespace kb"},
     ),
     "a ClusterRole": (
         make_object(f"{RBAC}/v1", "ClusterRole"),
-        {f"{verb} clusterroles.{RBAC}" for verb in ("get", "create", "patch", "delete", "escalate")},
+        {f"{verb} clusterroles.{RBAC}" for verb in (*VERBS, "escalate")},
     ),
     "a Role": (
         make_object(f"{RBAC}/v1", "Role"),
-        {f"{verb} roles.{RBAC} in namespace kb" for verb in ("get", "create", "patch", "delete", "escalate")},
+        {f"{verb} roles.{RBAC} in namespace kb" for verb in (*VERBS, "escalate")},
     ),
     "a ClusterRoleBinding": (
         make_object(f"{RBAC}/v1", "ClusterRoleBinding", roleRef={"kind": "ClusterRole", "name": "admin"}),
-        {f"{verb} clusterrolebindings.{RBAC}" for verb in ("get", "create", "patch", "delete")}
-        | {f"bind clusterroles.{RBAC} 'admin'"},
+        {f"{verb} clusterrolebindings.{RBAC}" for verb in VERBS} | {f"bind clusterroles.{RBAC} 'admin'"},
     ),
 }
 
