@@ -47,6 +47,10 @@ CHARTS: dict[str, tuple[dict[str, Any], set[str]]] = {
         {f"{verb} deployments.apps in namespace kb" for verb in VERBS}
         | {"list replicasets.apps in namespace kb", "list pods in namespace kb"},
     ),
+    "a StatefulSet": (
+        make_object("apps/v1", "StatefulSet"),
+        {f"{verb} statefulsets.apps in namespace kb" for verb in VERBS} | {"list pods in namespace kb"},
+    ),
     "a ClusterRole": (
         make_object(f"{RBAC}/v1", "ClusterRole"),
         {f"{verb} clusterroles.{RBAC}" for verb in (*VERBS, "escalate")},
