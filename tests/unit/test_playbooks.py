@@ -5,6 +5,7 @@ The playbooks that are run here are refused or fail early, so they need no clust
 
 import json
 import os
+import re
 import subprocess
 import sys
 from collections.abc import Mapping
@@ -120,3 +121,13 @@ def test_kubernetes_core_only_gets_verified_clusters() -> None:
     for path in paths:
         (given,) = [task | task[key] for task in read_yaml(path) for key in task if key.startswith("kubernetes.core.")]
         assert all(given[key].endswith(f".identity.{key} }}}}") for key in ("kubeconfig", "context", "environment"))
+
+
+def test_no_error_is_replaced_by_a_condition() -> None:
+    """Check that no task fails by ``failed_when``. Ansible would name that keyword as the error, and not the reason."""
+    paths = [*ROOT.glob("roles/*/*/*.yml"), *PLAYBOOKS]
+    assert {value for path in paths for value in re.findall(r"failed_when: (\S+)", path.read_text())} == {"false"}
+
+
+def test_error_of_failover_is_shown_as_the_error(tmp_path: Path) -> None:
+    assert re.search(r"\[ERROR\]: Task failed: Action failed: \w+: cannot find context", run(tmp_path, "failover"))

@@ -4,7 +4,13 @@
     image: "{{ kubeblocks_python_image }}"
   register: cluster_mesh_connectivity_result
   # The report is written even if connections failed. The last task stops the run.
-  failed_when: cluster_mesh_connectivity_result.checks is not defined
+  failed_when: false
+  tags: [cluster_mesh]
+
+- name: Connectivity | Stop if nothing could be tested
+  ansible.builtin.fail:
+    msg: "{{ cluster_mesh_connectivity_result.msg }}"
+  when: cluster_mesh_connectivity_result.checks is not defined
   tags: [cluster_mesh]
 
 - name: Connectivity | Write the JUnit report

@@ -20,7 +20,12 @@
     probe_image: "{{ kubeblocks_probe_image }}"
   register: failover_result
   # A later task stops the run. If this one failed, Ansible would print all samples and hide the table.
-  failed_when: failover_result.verdicts is not defined
+  failed_when: false
+
+- name: Mark | Stop after an error
+  ansible.builtin.fail:
+    msg: "{{ failover_result.msg }}"
+  when: failover_result.verdicts is not defined
 
 - name: Mark | Show what would prevent the failover
   ansible.builtin.debug:

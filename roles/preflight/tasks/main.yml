@@ -27,7 +27,14 @@
   run_once: true
   register: preflight_result
   # The last task stops the run. If this one failed, Ansible would print all facts and hide the findings.
-  failed_when: preflight_result.preflight_report is not defined
+  failed_when: false
+  tags: [preflight, always]
+
+- name: Stop if nothing could be checked
+  ansible.builtin.fail:
+    msg: "{{ preflight_result.msg }}"
+  when: preflight_result.preflight_report is not defined
+  run_once: true
   tags: [preflight, always]
 
 - name: Stop if a check failed
