@@ -44,6 +44,10 @@ outdated:
   returned: with O(charts) and O(state=held)
   type: list
   elements: str
+server_side_apply:
+  description: Whether a release is outdated, and helm would use server-side apply for it unless that is turned off.
+  returned: with O(charts) and O(state=held)
+  type: bool
 cleared:
   description: Releases of an interrupted run that were cleared.
   returned: when O(state=locked)
@@ -68,6 +72,7 @@ from typing import Any, NoReturn
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._execute import run_module
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._helm.releases import (
     clear_unfinished,
+    has_server_side_apply,
     list_outdated,
     list_releases,
 )
@@ -105,9 +110,7 @@ def run(module: Module[ReleaseLockSpec]) -> dict[str, Any]:
     if module.spec.state != "locked":
         if not module.check_mode:
             _check_or_release(module, client, namespace, run_id)
-        charts = module.spec.charts
-        outdated = {"outdated": list_outdated(client, namespace, charts)} if charts else {}
-        return {"releases": {}, "marked_contexts": [], **outdated}
+        return {"releases": {}, "marked_contexts": [], **_compare_releases(module, client)}
     identity = {"identity": describe_identity(module)} if module.spec.contexts else {}
     cleared = _lock(module, client, namespace, module.spec.releases, run_id)
     records = {record["name"]: record for record in list_releases(client, namespace)}
@@ -124,6 +127,15 @@ def run(module: Module[ReleaseLockSpec]) -> dict[str, Any]:
             "after": {record["name"]: "cleared" for record in cleared},
         },
     }
+
+
+def _compare_releases(module: Module[ReleaseLockSpec], client: Client) -> dict[str, Any]:
+    """Return the results ``outdated`` and ``server_side_apply`` for the option ``charts``, or none without charts."""
+    spec = module.spec
+    if not spec.charts:
+        return {}
+    outdated = list_outdated(client, spec.namespace, spec.charts)
+    return {"outdated": outdated, "server_side_apply": bool(outdated) and has_server_side_apply(spec.helm_binary)}
 
 
 def _check_or_release(module: Module[ReleaseLockSpec], client: Client, namespace: str, run_id: str) -> None:

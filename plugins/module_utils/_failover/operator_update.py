@@ -15,7 +15,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
-from .._helm.releases import list_releases, read_release, run_helm_in, unpack_chart
+from .._helm.releases import has_server_side_apply, list_releases, read_release, run_helm_in, unpack_chart
 from .._kube.client import STRATEGIC_MERGE_PATCH, Client
 from .._kube.errors import ModuleError
 from .._kube.objects import parse_yaml
@@ -145,6 +145,8 @@ class OperatorRelease:
         with tempfile.TemporaryDirectory(prefix="kubeblocks.multicluster.") as folder:
             unpack_chart(record["chart"], Path(folder))
             command = [self.helm, "upgrade", self.release, folder, "--namespace", self.namespace, "--values", "-"]
+            if has_server_side_apply(self.helm):
+                command.append("--server-side=false")
             return run_helm_in(self.client, [*command, "--no-hooks", *options], values)
 
 

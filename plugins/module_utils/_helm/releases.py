@@ -137,6 +137,14 @@ def run_helm_in(client: Client, command: Sequence[str], values: Mapping[str, Any
     return process.stdout
 
 
+def has_server_side_apply(helm: str) -> bool:
+    """Return whether this helm uses server-side apply unless it is turned off, as Helm 4 does.
+
+    It must be turned off. Otherwise Helm refuses to change a field that a patch has set, such as the operator's marks.
+    """
+    return parse_minor(_read_helm_version(helm)) >= (4, 0)
+
+
 def _read_helm_version(helm: str) -> str:
     """Return the version of helm, such as ``v3.19.0``, or else whatever it prints or why it cannot be run."""
     try:

@@ -10,6 +10,8 @@
     chart_version: "{{ __common_chart.version }}"
     chart_repo_url: "{{ __common_repository | kubeblocks.multicluster.chart_repository(__common_chart.ref) or omit }}"
     values: "{{ __common_chart['values'] }}"
+    # With server-side apply, Helm 4 refuses to change a field that a patch has set. Helm 3 does not know the option.
+    server_side: "{{ 'false' if __common_comparison.server_side_apply else omit }}"
     wait: "{{ __common_wait | default(true) }}"
     timeout: "{{ kubeblocks_wait_timeout }}s"
   environment: "{{ __common_lock.identity.environment }}"

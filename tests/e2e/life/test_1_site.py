@@ -1,5 +1,6 @@
 """Test the first run of ``site.yml`` on empty clusters, and the run after it."""
 
+import json
 import sys
 from typing import Any
 
@@ -10,6 +11,7 @@ from helpers.etcd_repairs import check_write_and_read, run
 from helpers.failover import (
     OPERATOR_NAMESPACE,
     get_object,
+    run_helm,
 )
 from helpers.labs import running
 from helpers.playbooks import (
@@ -73,6 +75,11 @@ def test_second_site_changes_nothing(lab: Lab) -> None:
     audit, site = AuditLog(lab), run(lab, SITE)
     assert site.code == 0 and {*site.changed.values()} == {0}, site.output
     assert [line for lines in audit.writes().values() for line in lines if "/leases/" not in line] == []
+
+
+def test_helm_does_not_use_server_side_apply(lab: Lab) -> None:
+    """Check that a later upgrade of the operator's release can change the fields that failover has patched."""
+    assert json.loads(run_helm(lab, "get", "metadata", "kubeblocks", "-o", "json"))["applyMethod"] == "csa"
 
 
 def test_operator_has_all_permissions(lab: Lab) -> None:

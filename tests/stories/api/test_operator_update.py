@@ -19,6 +19,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._failover.
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._failover.operator_update import (
     AUTO,
     HELM,
+    PATCH,
     OperatorRelease,
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._failover.plan import FailoverPlan
@@ -165,6 +166,15 @@ def test_cluster_that_responds_again_is_not_marked(lab: Lab, *, expired: bool) -
         "again if it fails again."
     )
     assert read_revision(lab) == 1 and read_result(plan) == ([[], []], [])
+
+
+def test_helm_removes_a_mark_that_a_patch_has_set(lab: Lab) -> None:
+    """Check that Helm can change the operator's arguments after a patch, which makes another program their owner."""
+    release = make_plan(lab, responded=False).release
+    for requested, marked in ((HELM, [DEAD]), (PATCH, []), (PATCH, [DEAD]), (HELM, [])):
+        release.set_disabled_contexts(release.choose_method(requested, marked), marked)
+        deployments = list_operator_deployments(release.client, NAMESPACE, RELEASE)
+        assert [get_disabled_contexts(body) for body in deployments] == [marked, marked]
 
 
 def test_cluster_in_maintenance_may_respond(lab: Lab) -> None:
