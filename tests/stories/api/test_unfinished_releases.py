@@ -20,21 +20,27 @@ from lab.build.packages import tools
 from lab.settings import Lab
 
 NAMESPACE, RELEASE = "unfinished-test", "one"
-# Helm waits for a load balancer until its time is over, because nothing gives it an address here.
+# Helm waits for the Deployment until its time is over, because no Pod can run here.
 TEMPLATE = """
 apiVersion: v1
 kind: ConfigMap
 metadata: {name: settings}
 data: {{ toJson .Values.settings }}
+{{ if .Values.has_deployment }}
 ---
-apiVersion: v1
-kind: Service
-metadata: {name: settings}
-spec: {ports: [{port: 1}], type: {{ .Values.type }}}
+apiVersion: apps/v1
+kind: Deployment
+metadata: {name: never-ready}
+spec:
+  selector: {matchLabels: {app: never-ready}}
+  template:
+    metadata: {labels: {app: never-ready}}
+    spec: {containers: [{name: main, image: none-such}]}
+{{ end }}
 """
-OLD: dict[str, Any] = {"settings": {"memory": "1Gi"}, "type": "ClusterIP"}
-BROKEN: dict[str, Any] = {"settings": {"memory": "16Mi", "extra": "yes"}, "type": "LoadBalancer"}
-NEW: dict[str, Any] = {"settings": {"memory": "2Gi"}, "type": "ClusterIP"}
+OLD: dict[str, Any] = {"settings": {"memory": "1Gi"}, "has_deployment": False}
+BROKEN: dict[str, Any] = {"settings": {"memory": "16Mi", "extra": "yes"}, "has_deployment": True}
+NEW: dict[str, Any] = {"settings": {"memory": "2Gi"}, "has_deployment": False}
 
 
 @pytest.fixture
@@ -44,15 +50,15 @@ def chart(api_lab: Lab, tmp_path: Path) -> Iterator[Path]:
     (tmp_path / "templates" / "all.yaml").write_text(TEMPLATE)
     (tmp_path / "Chart.yaml").write_text(json.dumps({"apiVersion": "v2", "name": "one", "version": "1.0.2"}))
     kubectl(api_lab, "control", "create", "namespace", NAMESPACE)
-    run_helm(api_lab, "install", RELEASE, str(tmp_path), *write_values(tmp_path, OLD), namespace=NAMESPACE)
+    run_helm(api_lab, "install", RELEASE, str(tmp_path), *make_options(tmp_path, OLD), namespace=NAMESPACE)
     yield tmp_path
     delete_namespace(api_lab, "control", NAMESPACE)
 
 
-def write_values(folder: Path, values: dict[str, Any]) -> list[str]:
-    """Write these values to a file in ``folder``, and return the arguments that give the file to helm."""
+def make_options(folder: Path, values: dict[str, Any]) -> list[str]:
+    """Write these values to a file in ``folder``, and return the options with which a role gives them to helm."""
     (folder / "new-values.yaml").write_text(json.dumps(values))
-    return ["--values", str(folder / "new-values.yaml")]
+    return ["--values", str(folder / "new-values.yaml"), "--server-side=false"]
 
 
 def read_settings(lab: Lab) -> dict[str, str]:
@@ -87,7 +93,7 @@ def run_in_vain(lab: Lab, chart: Path, word: str, *, is_killed: bool) -> None:
     pending. Otherwise helm fails after one second.
     """
     command = [str(tools() / "helm"), "--kubeconfig", str(lab.kubeconfig), "--kube-context", "control", "-n", NAMESPACE]
-    command += [word, RELEASE, str(chart), *write_values(chart, BROKEN), "--wait"]
+    command += [word, RELEASE, str(chart), *make_options(chart, BROKEN), "--wait"]
     if not is_killed:
         assert subprocess.run([*command, "--timeout", "1s"], capture_output=True, check=False).returncode
         return
@@ -104,7 +110,7 @@ def install(lab: Lab, chart: Path, values: dict[str, Any]) -> None:
     """
     recorded = json.loads(run_helm(lab, "get", "values", RELEASE, "-o", "json", namespace=NAMESPACE))
     assert recorded != values
-    command = ("upgrade", "--install", RELEASE, str(chart), *write_values(chart, values))
+    command = ("upgrade", "--install", RELEASE, str(chart), *make_options(chart, values))
     run_helm(lab, *command, namespace=NAMESPACE)
 
 
@@ -139,5 +145,5 @@ def test_next_run_after_a_killed_installation(api_lab: Lab, chart: Path) -> None
     run_helm(api_lab, "uninstall", RELEASE, namespace=NAMESPACE)
     run_in_vain(api_lab, chart, "install", is_killed=True)
     assert lock(api_lab)["cleared"] == ["one revision 1 (pending-install)"]
-    run_helm(api_lab, "install", RELEASE, str(chart), *write_values(chart, BROKEN), namespace=NAMESPACE)
+    run_helm(api_lab, "install", RELEASE, str(chart), *make_options(chart, BROKEN), namespace=NAMESPACE)
     assert read_settings(api_lab) == BROKEN["settings"]
