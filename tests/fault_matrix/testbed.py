@@ -212,7 +212,7 @@ def wait_until_healthy(timeout: float = _TIMEOUT) -> list[str]:
 
 def list_releases() -> list[dict[str, str]]:
     """Return the operator's Helm release as ``helm list`` shows it, or an empty list before the first ``site``."""
-    output = failover.run_helm(LAB, "list", "-a", "-o", "json", "--filter", "^kubeblocks$")
+    output = failover.run_helm(LAB, "list", "-o", "json", "--filter", "^kubeblocks$")
     releases: list[dict[str, str]] = json.loads(output)
     return releases
 
