@@ -730,7 +730,7 @@ STATUS = (
     Kind("status.forbidden", NEEDLESS, "the credential may not run commands in the members"),
     Kind("status.unknown", NEEDLESS, "the members have not said in time whether the database can write"),
     Kind("status.cannot_write", NEEDLESS, "no member works with a quorum"),
-    Kind("status.alarm", NEEDLESS, "etcd has an alarm, or the primary of a PostgreSQL completes no commit"),
+    Kind("status.alarm", NEEDLESS, "etcd has an alarm, or the leader of a PostgreSQL completes no commit"),
     Kind("status.members", NEEDLESS, "the members do not form one healthy database"),
     Kind("status.member_unknown", NEEDLESS, "a member has not answered in time"),
     Kind("status.member_evicted", NEEDLESS, "a member is being evicted, and waits for its turn"),

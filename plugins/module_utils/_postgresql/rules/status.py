@@ -13,7 +13,7 @@ from typing import Any
 
 from ..._findings import commands
 from ..._findings.finding import Finding, Severity, advise
-from ..._guard.election.election import Progress
+from ..._guard.election.election import PRIMARY, Progress
 from ..._guard.election.health import STALL_SECONDS
 from ..._guard.places import GUARD_PORT
 from ..._kubeblocks.rules.members import MemberSample
@@ -25,12 +25,28 @@ PENDING_RESTART = "status.pending_restart"
 
 
 def find_alarms(key: str, samples: Sequence[MemberSample]) -> list[Finding]:
-    """Return a finding for each primary that completes no commit.
+    """Return a finding for each primary that completes no commit, and for a leader that is no primary.
 
     Such a primary hangs, has no replica that confirms its commits, or has waited for one for 10 seconds. Members that
     have not answered are skipped, so an empty list does not show that writes work.
     """
-    return [alarm for report in get_reports(samples).values() if (alarm := _find_alarm(key, report))]
+    reports = [*get_reports(samples).values()]
+    alarms = [alarm for report in reports if (alarm := _find_alarm(key, report))]
+    return alarms or _find_stopped_leader(key, reports)
+
+
+def _find_stopped_leader(key: str, reports: Sequence[Report]) -> list[Finding]:
+    """Return a finding if a replica streams, but the member with the leader key says that it is not the primary.
+
+    A server that is shutting down goes on sending WAL, so a replica that streams does not show that writes work.
+    """
+    if any(report.is_primary for report in reports) or not any(report.is_streaming for report in reports):
+        return []
+    for report in reports:
+        if report.leader == report.pod and report.guard and report.guard.role != PRIMARY:
+            message = f"{report.pod} has the leader key, but its server does not run as the primary"
+            return [Finding("status.alarm", key, message, remediation="If that lasts, check the log of its Pod")]
+    return []
 
 
 def _find_alarm(key: str, report: Report) -> Finding | None:

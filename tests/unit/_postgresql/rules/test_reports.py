@@ -192,6 +192,27 @@ def test_writes_wait_for_a_replica() -> None:
     assert find(REPLICA) == ["1 of 2 Pods exist", "no primary"]
 
 
+def test_replica_streams_from_a_leader_that_is_stopping() -> None:
+    stopping = replace(COMMON, pod="db-0", state="stopping", guard=GuardReport("stopped", 2))
+    (alarm,) = find_alarms("db/one", make_samples(stopping, REPLICA))
+    assert alarm.message == "db-0 has the leader key, but its server does not run as the primary"
+
+
+@pytest.mark.parametrize(
+    "others",
+    [
+        [],
+        [replace(COMMON, pod="db-0", guard=None)],
+        [replace(COMMON, pod="db-0", guard=GuardReport("primary", 2))],
+        [replace(COMMON, pod="db-2", guard=GuardReport("stopped", 2))],
+        [replace(COMMON, pod="db-0", guard=GuardReport("stopped", 2)), replace(PRIMARY, pod="db-2", leader="db-2")],
+    ],
+    ids=["leader not asked", "its guard is silent", "its guard sees a primary", "a replica stops", "a new primary"],
+)
+def test_leader_is_not_known_to_have_stopped(others: list[Report]) -> None:
+    assert find_alarms("db/one", make_samples(REPLICA, *others)) == []
+
+
 @pytest.mark.parametrize(
     "more",
     [
