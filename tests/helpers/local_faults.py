@@ -311,6 +311,11 @@ def request_switchover(primary: LocalCluster, candidate: LocalCluster) -> None:
     _tell_patroni(primary, "switchover", {"leader": primary.member.name, "candidate": candidate.member.name})
 
 
+def request_restart(cluster: LocalCluster) -> None:
+    """Ask Patroni directly to restart the server of this member, without waiting for the result."""
+    _tell_patroni(cluster, "restart", {})
+
+
 def request_new_copy(replica: LocalCluster) -> None:
     """Ask the Patroni of a replica to replace its data with a new copy, without waiting for the result."""
     _tell_patroni(replica, "reinitialize", {"force": True})

@@ -1,5 +1,5 @@
 # Private to this collection.
-"""End the PostgreSQL sessions of users who would no longer be allowed to log in.
+"""End the PostgreSQL sessions of users who may no longer log in, and those that keep the server from stopping.
 
 PostgreSQL checks a user only at the login. Without this module, a user who has been dropped or locked out would go on
 reading through an open session, and a session in a replica could even write after the next failover.
@@ -8,9 +8,13 @@ reading through an open session, and a session in a replica could even write aft
 from __future__ import annotations
 
 import logging
+import os
+import re
+import signal
 import time
+from contextlib import suppress
 
-from .places import GUARDED, OUTSIDERS
+from .places import GUARDED, OUTSIDERS, read_processes, read_run
 from .session import Session
 
 # Our own accounts keep their sessions until repair has corrected them. If the role replicator is missing, the sessions
@@ -34,6 +38,9 @@ WHERE locktype = 'virtualxid' AND virtualxid = virtualtransaction AND pid IS NOT
   WHERE usesysid IS NOT NULL OR backend_type NOT IN ('client backend', 'walsender'))
 """
 _LOGIN_SECONDS = 30
+_SHUTDOWN_SECONDS = 2  # in which the replication clients of users can confirm the last WAL
+# The title of a WAL sender has the user, the SQL database if the replication is logical, and the client's address.
+_CLIENT_SENDER = re.compile(r"postgres: \S+ walsender (?!replicator \S+\(\d+\))")
 _logger = logging.getLogger(__name__)
 
 
@@ -67,3 +74,39 @@ class LoginWatch:
             if now - began > _LOGIN_SECONDS:
                 _logger.warning("ending the session %d: its login has lasted more than %d s", pid, _LOGIN_SECONDS)
                 session.query("SELECT pg_terminate_backend(%s)", pid)
+
+
+def is_client_sender(title: str) -> bool:
+    """Return whether the title of a process is that of a WAL sender that serves anybody but another member."""
+    return bool(_CLIENT_SENDER.match(title))
+
+
+class ShutdownWatch:
+    """Watch the shutdown of PostgreSQL, and end the WAL senders of users' clients that hold it up.
+
+    A fast shutdown waits until each replication client has confirmed all WAL. A client that stays alive but confirms
+    nothing, such as a connector whose target is down, makes that last for ever. The member can neither write nor vote
+    meanwhile. Such a client loses nothing here, because its slot keeps its position.
+    """
+
+    def __init__(self) -> None:
+        self._first_seen: dict[str, float] = {}  # the run of the server that is stopping -> monotonic time
+
+    def end_stalled_senders(self) -> None:
+        """End those WAL senders if an earlier call first saw this shutdown two seconds ago or more. Raises OSError.
+
+        Call this repeatedly: a sender whose connection is full needs a second signal, because it blocks on the error
+        message for the first. This uses signals, because a server that is stopping runs no SQL.
+        """
+        run, status = read_run()
+        if status != "stopping":
+            return
+        now = time.monotonic()
+        self._first_seen = {run: self._first_seen.get(run, now)}
+        if now - self._first_seen[run] < _SHUTDOWN_SECONDS:
+            return
+        for pid, title in read_processes("cmdline").items():
+            if is_client_sender(title):
+                _logger.warning("ending the WAL sender %d: its client keeps PostgreSQL from stopping", pid)
+                with suppress(ProcessLookupError):
+                    os.kill(pid, signal.SIGTERM)

@@ -65,6 +65,7 @@ _PASSWORD_SECONDS = 0.5
 _VOLUME_SECONDS = 2.0
 _HELP_SECONDS = 1.0
 _SESSION_SECONDS = 2.0
+_SHUTDOWN_SECONDS = 0.5
 # Between two steps of the guard: while something changes, in a primary that works, and in a replica that works.
 _BUSY_SECONDS = 0.08
 _PRIMARY_SECONDS = 0.25
@@ -498,6 +499,7 @@ def main() -> None:
         (guard.member.server.probe_volume, _VOLUME_SECONDS),
         (guard.check_its_certificate, _CERTIFICATE_SECONDS),
         (guard.check_the_sessions, _SESSION_SECONDS),
+        (access.ShutdownWatch().end_stalled_senders, _SHUTDOWN_SECONDS),
         (guard.choose_passwords, _PASSWORD_SECONDS),
     ):
         threading.Thread(target=guard.repeat, args=[step, pause], daemon=True).start()
