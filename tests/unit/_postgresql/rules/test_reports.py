@@ -207,7 +207,7 @@ def test_replica_streams_from_a_leader_that_is_stopping() -> None:
         [replace(COMMON, pod="db-2", guard=GuardReport("stopped", 2))],
         [replace(COMMON, pod="db-0", guard=GuardReport("stopped", 2)), replace(PRIMARY, pod="db-2", leader="db-2")],
     ],
-    ids=["leader not asked", "its guard is silent", "its guard sees a primary", "a replica stops", "a new primary"],
+    ids=["leader not asked", "no answer of its guard", "its guard sees a primary", "a replica stops", "a new primary"],
 )
 def test_leader_is_not_known_to_have_stopped(others: list[Report]) -> None:
     assert find_alarms("db/one", make_samples(REPLICA, *others)) == []
