@@ -69,6 +69,8 @@ def list_faults(lab: Lab, store: S3Store) -> list[tuple[set[str], AbstractContex
         (folder,) = Path(f"/proc/{machine.supervisor(node).get_pid()}/root{node.volumes}").glob("sized-*")
         system.run(["fallocate", "-l", f"{free - size / 5.5:.0f}", str(folder / "filler")], what="fill a volume")
 
+    # If the leader cannot write to etcd yet, patronictl prints "Failed", but its exit code is 0.
+    resume = run_here("sh", "-c", "patronictl resume 2>&1 | grep -E 'Success|is not paused'")
     replay = query(lab, WATCHED, "SELECT pid FROM pg_stat_activity WHERE backend_type = 'startup'")
     address = get_object(lab, "pods", MEMBERS[WATCHED], NAMESPACE, WATCHED)["status"]["podIP"]
     return [
@@ -77,7 +79,7 @@ def list_faults(lab: Lab, store: S3Store) -> list[tuple[set[str], AbstractContex
         ({"PostgreSQLReplicaLags"}, between(stall_replay, run_here("sh", "-c", f"kill -CONT {replay}; true"))),
         ({"PostgreSQLArchivingFails"}, store.hanging()),
         ({"DatabaseVolumeIsFilling"}, between(fill, run_here("rm", "-f", f"{VOLUME}/filler"))),
-        ({"PatroniIsPaused"}, between(run_here("patronictl", "pause"), run_here("patronictl", "resume"))),
+        ({"PatroniIsPaused"}, between(run_here("patronictl", "pause"), resume)),
         ({"PatroniCannotReachEtcd"}, drop_packets(lab, WATCHED, f"any -s {address} -p tcp --dport 2379")),
         ({"PostgreSQLHasNoSpareMember", "EtcdLacksMember"}, dead(lab, "k8s-3")),
         ({"PostgreSQLCannotWrite", "EtcdHasNoQuorum"}, dead(lab, "k8s-2")),

@@ -108,8 +108,8 @@ def test_planned_work_wakes_nobody(lab: Lab) -> None:
         "-o=jsonpath={..restartCount}",
     )
     wait_until(lambda: kubectl(lab, WATCHED, *restarts) != "0", "the exporter gets its password", pause=5)
+    wait_until(lambda: ask(lab, "pg_up == 1"), "a scrape of the restarted exporter", pause=5)
     await_calm(lab)
-    assert ask(lab, "pg_up == 1")
     since = f"[{time.time() - began:.0f}s]"
     print(f"Effect of planned work: pending were {sorted(list_alerts(lab, f'max_over_time(ALERTS{since})'))}")
     assert list_alerts(lab, f"max_over_time({FIRING}{since})") == set()
@@ -128,7 +128,7 @@ def test_what_takes_days(lab: Lab, files: Path, alert: str, metric: str, more: i
     A scraped series has its real value, is then larger by ``more`` for 70 minutes, and then has its real value again.
     ``selected`` names another metric that the alert needs, which stays constant.
     """
-    ((labels, value),) = ask(lab, metric)
+    ((labels, value),) = wait_for(lambda: ask(lab, metric), bool, pause=5)  # a new Prometheus has not scraped yet
     series = [(labels, f"{value}x69 {value + more}x69 {value}x9")]
     series += [(each, f"{constant}x149") for each, constant in (ask(lab, selected) if selected else ())]
     count = f'count(ALERTS{{alertstate="firing", alertname="{alert}"}}) or vector(0)'
