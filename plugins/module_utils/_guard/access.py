@@ -86,14 +86,14 @@ class ShutdownWatch:
 
     A fast shutdown waits until each replication client has confirmed all WAL. A client that stays alive but confirms
     nothing, such as a connector whose target is down, makes that last for ever. The member can neither write nor vote
-    meanwhile. Such a client loses nothing here, because its slot keeps its position.
+    meanwhile. A client that has a replication slot can go on later from the position of that slot.
     """
 
     def __init__(self) -> None:
         self._first_seen: dict[str, float] = {}  # the run of the server that is stopping -> monotonic time
 
     def end_stalled_senders(self) -> None:
-        """End those WAL senders if an earlier call first saw this shutdown two seconds ago or more. Raises OSError.
+        """End the WAL senders of users' clients once a shutdown has been seen for two seconds. Raises OSError.
 
         Call this repeatedly: a sender whose connection is full needs a second signal, because it blocks on the error
         message for the first. This uses signals, because a server that is stopping runs no SQL.
