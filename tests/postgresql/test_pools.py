@@ -1,5 +1,6 @@
 """Check that applications cannot take the connections that other clients need."""
 
+from collections import Counter
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
 from pathlib import Path
@@ -37,6 +38,17 @@ def holding(cluster: LocalCluster, count: int, *addresses: str) -> Iterator[None
         cluster.run("kill", pid)
 
 
+def count_clients(cluster: LocalCluster, password: str, user: str) -> Counter[str]:
+    """Count the clients of this user in the PgBouncer of a cluster, for each SQL database.
+
+    ``password`` is that of the superuser. ``SHOW POOLS`` would not do, because it also lists the empty pools that
+    earlier tests have left.
+    """
+    lines = ask(cluster, "postgres", password, "6432/pgbouncer", "SHOW CLIENTS").splitlines()
+    rows = [line.split("|") for line in lines]
+    return Counter(name for _type, client_user, name, *_others in rows if client_user == user)
+
+
 def count_pooler_connections(source: LocalCluster, target: LocalCluster) -> int:
     """Count the TCP connections from the member in ``source`` to the PgBouncer in ``target``.
 
@@ -59,8 +71,7 @@ def test_pool_has_its_size_and_gives_idle_connections_back(database: LocalPostgr
     size.write_text("3")
     wait_until(lambda: "max_user_connections|3|" in ask(primary, "postgres", password, "6432/pgbouncer", "SHOW CONFIG"))
     with holding(primary, 5, "6432/shop", "6432/second"):
-        pools = ask(primary, "postgres", password, "6432/pgbouncer", "SHOW POOLS").splitlines()
-        assert {line.split("|")[0] for line in pools if "|shop|" in line} == {"shop", "second"}
+        assert count_clients(primary, password, "shop") == {"shop": 5, "second": 5}
         wait_until(lambda: primary.query(COUNT) == "3")
     ask(primary, "shop", "of-shop", "6432/shop", "SELECT")
     wait_until(lambda: primary.query(COUNT) == "0", timeout=120)  # by default, PgBouncer would wait for 600 s
