@@ -7,8 +7,11 @@ from pathlib import Path
 import pytest
 
 from helpers.disks import DEVICE
+from helpers.local_changes import complete_entries
 from helpers.local_faults import without_writers
 from helpers.local_postgresql import LocalPostgreSQL, make_postgresql
+
+SLOTS = [{"name": "reader", "database": "postgres", "plugin": "test_decoding"}, {"name": "barman"}]
 
 
 @pytest.fixture
@@ -31,6 +34,14 @@ def unstarted(tmp_path: Path, quiet_machine: None) -> Iterator[LocalPostgreSQL]:
 def on_disks(tmp_path: Path, quiet_machine: None) -> Iterator[LocalPostgreSQL]:
     """Provide a new PostgreSQL that works, with volumes that can hang and lose power."""
     with make_postgresql(tmp_path, storage_class=DEVICE) as made:
+        made.start()
+        yield made
+
+
+@pytest.fixture
+def logical(tmp_path: Path, quiet_machine: None) -> Iterator[LocalPostgreSQL]:
+    """Provide a new PostgreSQL that has the settings for the slots in ``SLOTS``, but none of these slots yet."""
+    with make_postgresql(tmp_path, slots=complete_entries(slots=SLOTS)["slots"]) as made:
         made.start()
         yield made
 

@@ -1,15 +1,10 @@
 """Check that no replication client keeps a primary from stopping, because a member that is stopping cannot vote."""
 
 import re
-from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
-from pathlib import Path
 
-import pytest
-
-from helpers.local_changes import complete_entries
 from helpers.local_faults import cut_off, request_restart
-from helpers.local_postgresql import LocalPostgreSQL, make_postgresql
+from helpers.local_postgresql import LocalPostgreSQL
 from helpers.playbooks import ROOT
 from helpers.waiting import wait_for
 
@@ -17,15 +12,6 @@ READER = (ROOT / "tests/helpers/stalled_reader.py").read_text()
 LIST_SENDERS = "SELECT pid FROM pg_stat_replication WHERE usename = 'reader' AND flush_lsn IS NOT NULL"
 # Without the 50 MB, the connections would have room for all that is sent, including the error at the end.
 FILL_CONNECTIONS = "SELECT pg_logical_emit_message(true, '', repeat('x', 1000000)) FROM generate_series(1, 50)"
-
-
-@pytest.fixture
-def logical(tmp_path: Path, quiet_machine: None) -> Iterator[LocalPostgreSQL]:
-    """Yield a new PostgreSQL with the settings for logical slots, but without a slot."""
-    slots = [{"name": "declared", "database": "postgres", "plugin": "test_decoding"}]
-    with make_postgresql(tmp_path, slots=complete_entries(slots=slots)["slots"]) as database:
-        database.start()
-        yield database
 
 
 def test_writes_return_although_replication_clients_confirm_nothing(logical: LocalPostgreSQL) -> None:

@@ -1,29 +1,17 @@
 """Check the replication slots of the inventory in real servers."""
 
 import time
-from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor, wait
-from pathlib import Path
-
-import pytest
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.status import find_missing_slots
-from helpers.local_changes import complete_entries, declare
+from helpers.local_changes import declare
 from helpers.local_faults import cut, cut_off, dropped, frozen_child, request_switchover, restart, slow_link
-from helpers.local_postgresql import LocalCluster, LocalPostgreSQL, make_postgresql
+from helpers.local_postgresql import LocalCluster, LocalPostgreSQL
+from helpers.postgresql_fixtures import SLOTS
 from helpers.waiting import wait_for, wait_until
 from helpers.written_rows import NAMESPACE, find_missing_rows
 
-SLOTS = [{"name": "reader", "database": "postgres", "plugin": "test_decoding"}, {"name": "barman"}]
 HAS_SLOT = "SELECT count(*) FROM pg_replication_slots WHERE slot_name = 'reader'"
-
-
-@pytest.fixture
-def logical(tmp_path: Path) -> Iterator[LocalPostgreSQL]:
-    """Yield a new PostgreSQL that has the settings for the slots in ``SLOTS``, but none of these slots yet."""
-    with make_postgresql(tmp_path, slots=complete_entries(slots=SLOTS)["slots"]) as database:
-        database.start()
-        yield database
 
 
 def read(cluster: LocalCluster) -> str:
