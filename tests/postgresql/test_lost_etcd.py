@@ -78,12 +78,13 @@ def test_member_that_starts_without_etcd_waits_for_it(database: LocalPostgreSQL,
     container = replica.member.containers[POSTGRESQL]
     restarts = container.restarts + 1
     pods = database.etcd.pods
+    has_waited = replica.watch_log("Patroni waits, because no member of etcd is healthy (one-etcd-")
     with cut(pods[:away], [replica.member, *pods[away:]]):
         replica.run("sh", "-c", "kill 1")
         wait_until(lambda: container.restarts == restarts, "a new container")
         time.sleep(25)  # in which Patroni would give up
         assert container.restarts == restarts
-        assert "Patroni waits, because no member of etcd is healthy (one-etcd-" in replica.read_log()
+        assert has_waited()
     database.await_healthy()
     database.check_rows()
 
