@@ -156,8 +156,11 @@ def _find_disagreements(answering: Sequence[MemberSample]) -> list[str]:
     if len({str(sample["member_id"]) for sample in answering}) < len(answering):
         problems.append("several Pods have the same member ID: was a disk copied?")
     leaders = sorted({str(sample["leader_id"]) for sample in answering})
-    if "0" in leaders:
+    if leaders == ["0"]:
         problems.append("no leader")
+    elif "0" in leaders:
+        pods = [sample["pod"] for sample in answering if str(sample["leader_id"]) == "0"]
+        problems.append(f"no leader is known to {', '.join(pods)}")
     elif len(leaders) > 1:
         problems.append(f"{len(leaders)} different leaders: {', '.join(leaders)}")
     return problems

@@ -99,7 +99,12 @@ CASES: dict[str, tuple[list[MemberSample], int, list[str]]] = {
         3,
         ["2 different cluster IDs: 4d, 58"],
     ),
-    "one member without a leader": ([make_sample(1), make_sample(2), make_sample(3, leader_id="0")], 3, ["no leader"]),
+    "no leader": ([make_sample(number, leader_id="0") for number in (1, 2, 3)], 3, ["no leader"]),
+    "one member without a leader": (
+        [make_sample(1), make_sample(2), make_sample(3, leader_id="0")],
+        3,
+        ["no leader is known to etcd-3"],
+    ),
     "two leaders": ([make_sample(1), make_sample(2), make_sample(3, leader_id="3")], 3, ["2 different leaders: 1, 3"]),
     "no member list": (make_three_samples(members=[]), 3, ["no member returned the member list"]),
     "too few voters": (
