@@ -173,7 +173,7 @@ def find_member_warnings(key: str, samples: Sequence[MemberSample]) -> list[Find
                 findings.append(advise("status.read_only", key, message, commands.repair(key)))
     if any(report.settings.get("pause") for report in reports.values()):
         message = "Patroni is paused, so nobody replaces a lost primary"
-        cure = "Run patronictl resume in a member"
+        cure = "Run patronictl resume in a member, and repeat that if it prints Failed"
         findings.append(Finding("status.paused", key, message, remediation=cure, severity=Severity.WARN))
     return findings
 
