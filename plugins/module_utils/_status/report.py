@@ -137,7 +137,7 @@ def _check_operator(contexts: Contexts, control: ContextState) -> list[Finding]:
         findings += check_former_members(contexts, control["marks"])
     if "tokens" in control:
         findings += check_operator_tokens(control["tokens"], control["marked_contexts"])
-        findings += check_token_renewal(contexts.control, control["seconds_since_renewal"])
+        findings += check_token_renewal(contexts.control, control["seconds_since_renewal"], control["tokens"])
     return findings
 
 

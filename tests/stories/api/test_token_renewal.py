@@ -19,6 +19,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblock
 )
 from helpers.failover import delete_policy, run_helm
 from helpers.kubeblocks import make_client
+from helpers.objects import make_token
 from helpers.playbooks import call_module, kubectl, make_contexts
 from helpers.preflight import get_findings, make_options, summarize_findings
 from helpers.rbac import await_authorizer
@@ -27,6 +28,7 @@ from helpers.tokens import (
     DATA_PLANES,
     NAME,
     RENEWED,
+    SECRET,
     is_accepted,
     read_secret,
     run_cron_job,
@@ -42,7 +44,7 @@ def test_preflight_and_status_warn_if_tokens_are_not_renewed(token_lab: Lab, tok
     """Check that preflight and status warn if the operator's tokens are not renewed.
 
     The user manages the ServiceAccount, which lacks the permission to renew its token. The CronJob last succeeded two
-    hours ago.
+    hours ago, which is only reported if the tokens are not new.
     """
     client, request = make_client(token_lab, "k8s-1"), get_renewal_permission(NAME, NAME).review()["spec"]
     kubectl(token_lab, "k8s-1", "-n", NAME, "delete", "role,rolebinding", NAME)
@@ -52,6 +54,9 @@ def test_preflight_and_status_warn_if_tokens_are_not_renewed(token_lab: Lab, tok
     patch = ("patch", "cronjob", "-n", NAME, "kubeblocks-token-renewal", "--subresource=status", "--type=merge")
     kubectl(token_lab, "control", *patch, "-p", status)
     options = make_options(token_lab, operator_namespace=NAME, service_account=NAME, manage_access=False)
+    assert "token.renewal" not in {finding[0] for finding in summarize_findings(get_findings(options))}
+    old_tokens = {f"token-{context}": make_token(22 * 3600, 24 * 3600) for context in DATA_PLANES}
+    make_client(token_lab).patch(SECRET, {"stringData": old_tokens})
     findings = summarize_findings(get_findings(options))
     assert {finding for finding in findings if finding[0].startswith(("token.", "operator."))} == {
         ("token.not_renewable", "k8s-1", Severity.WARN),

@@ -17,13 +17,12 @@ from helpers.nights import Night, follow_status
 from helpers.objects import make_token
 from helpers.playbooks import kubectl
 from helpers.postgresql import MEMBERS, await_leader, await_writes, check_rows, read_status
-from helpers.waiting import wait_for, wait_until
+from helpers.waiting import wait_until
 from lab import faults
 from lab.settings import Lab
 
 MINUTES = float(os.environ.get("KUBEBLOCKS_NIGHT_MINUTES", "10"))
 OPERATOR_SECRET = ("-n", "kb-system", "secret", "kubeblocks-contexts")
-NEXT_RENEWAL_SECONDS = 720  # the CronJob runs every ten minutes, and its Pod needs some time
 
 
 def read_phases(lab: Lab) -> set[str]:
@@ -43,16 +42,11 @@ def read_secret_version(lab: Lab) -> str:
 
 
 def check_the_day(lab: Lab) -> None:
-    """Check that no row is lost, that status finds no problem, and that KubeBlocks shows all databases as running.
-
-    If a token has expired in the night, the CronJob that renews tokens has failed ever since. The warning about that
-    must end with the CronJob's next run. Every other problem must be gone at once.
-    """
+    """Check that no row is lost, that status finds no problem, and that KubeBlocks shows all databases as running."""
     check_rows(lab)
-    assert [line for line in read_status(lab)["problems"] if not line.endswith("[token.renewal]")] == []
+    assert read_status(lab)["problems"] == []
     wait_until(lambda: read_phases(lab) == {"Running"}, "the phase Running of all Clusters")
     assert sorted(read_etcd_roles(lab).values()) == ["follower", "follower", "leader"]
-    wait_for(lambda: read_status(lab)["problems"], lambda lines: not lines, timeout=NEXT_RENEWAL_SECONDS, pause=15)
 
 
 def backdate_token_renewal(lab: Lab) -> None:
@@ -87,7 +81,6 @@ def test_morning_after_the_tokens_of_two_clusters_have_expired(lab: Lab) -> None
     expired = {f"token-{context}": make_token(-60, 3600) for context in (dead, returned)}
     with inject_faults(lab, faults.Fault(dead, "partition")):
         kubectl(lab, "control", "patch", *OPERATOR_SECRET, "-p", json.dumps({"stringData": expired}))
-        backdate_token_renewal(lab)
         version = read_secret_version(lab)
         assert "nothing was written" in refuse(lab, "failover", failover_names=[returned])
         assert f"{returned}: would renew the operator's token" in succeed(lab, "failover", "--check")
@@ -98,6 +91,7 @@ def test_morning_after_the_tokens_of_two_clusters_have_expired(lab: Lab) -> None
     assert f"{dead}: would renew the operator's token" in succeed(lab, "failback", "--check")
     assert read_secret_version(lab) == version
     assert follow_status(lab) == "failback"
+    backdate_token_renewal(lab)  # in such a night it has failed since the first token expired
     check_the_day(lab)
 
 

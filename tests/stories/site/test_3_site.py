@@ -5,12 +5,12 @@ import re
 from pathlib import Path
 from typing import Any
 
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.tokens import RENEWAL
 from helpers.etcd_repairs import check_write_and_read
 from helpers.load_balancers import check_status_report
 from helpers.playbooks import SITE, AuditLog, PlaybookResult, copy_inventory, kubectl, run_playbook
 from lab.settings import Lab
 
-RENEWAL = "kubeblocks-token-renewal"
 CREDENTIALS = ("secret", "-n", "kb-system", "kubeblocks-contexts")
 
 

@@ -71,13 +71,21 @@ def _find_late(token: Mapping[str, float]) -> float:
     return max(0, RENEWAL_SHARE * token["lifetime"] - 2 * _INTERVAL)
 
 
-def check_token_renewal(name: str, seconds: float | None) -> list[Finding]:
-    """Return a warning if the CronJob that renews the operator's tokens has not succeeded for 30 minutes.
+def check_token_renewal(name: str, seconds: float | None, tokens: Mapping[str, Mapping[str, float]]) -> list[Finding]:
+    """Return a warning if the CronJob has not succeeded for 30 minutes, and no token was replaced in that time.
 
     ``name`` is the name of the control plane. ``seconds`` is the time since the CronJob last succeeded, or since it was
-    created. It is None if the CronJob does not exist yet, which causes no warning.
+    created. It is None if the CronJob does not exist yet, which causes no warning. ``tokens`` maps each context to
+    ``left`` and ``lifetime`` in seconds.
+
+    A new token has one of two sources. If a playbook has replaced a token on which the CronJob failed, the CronJob
+    needs time for its next run. If the CronJob has replaced it, the CronJob only fails for another context, which
+    ``check_operator_tokens`` reports by name.
     """
-    if seconds is None or seconds <= 3 * _INTERVAL:
+    if seconds is None:
+        return []
+    ages = [token["lifetime"] - token["left"] for token in tokens.values()]
+    if min([seconds, *ages]) <= 3 * _INTERVAL:
         return []
     return [
         Finding(

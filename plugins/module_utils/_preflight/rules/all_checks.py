@@ -220,7 +220,7 @@ def _check_context(
         name, facts.get("operator")
     )
     findings += check_renewal_permission(name, facts.get("operator"))
-    findings += check_token_renewal(name, facts.get("seconds_since_renewal"))
+    findings += check_token_renewal(name, facts.get("seconds_since_renewal"), facts.get("tokens", {}))
     findings += check_namespaces(name, facts.get("namespaces", {})) + check_completeness(name, facts.get("unseen", []))
     findings += check_nodes(name, facts.get("boot_ids"))
     if context.plane == "data":
