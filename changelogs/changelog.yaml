@@ -26,7 +26,8 @@ releases:
           takes and proves one.
         - A keeper in each data plane gives a member a new Pod if its own has ended or is missing, also without the
           control plane. Members of PostgreSQL take turns when several clusters are drained
-          (``postgresql_drain_seconds``). When a cluster is replaced, ``site`` locks out its old member.
+          (``postgresql_drain_seconds``), and a primary delays its switchover while its drain could cost etcd the quorum.
+          When a cluster is replaced, ``site`` locks out its old member.
         - An inventory can have several databases, in ``postgresql_clusters`` and ``etcd_clusters``. ``site`` reads them
           side by side, and changes them one after the other.
         - etcd 3.5 and 3.6 across clusters, with updates, larger volumes, ``repair``, ``backup`` and ``restore``.

@@ -95,6 +95,38 @@ def test_primary_stays_while_a_replica_does_not_replay(database: LocalPostgreSQL
     primary.run("rm", "-f", str(LEAVING))
 
 
+def test_primary_stays_while_its_drain_could_cost_etcd_the_quorum(database: LocalPostgreSQL) -> None:
+    """Check a drain that begins before the etcd member of the cluster that was drained before it has returned."""
+    primary, drained_before, _other = database.await_healthy()
+    since = time.time()
+    count_hooks, count_attempts = primary.watch_log("is asked to stop"), primary.watch_log("handing over")
+    with ThreadPoolExecutor(1) as pool:
+        with frozen(drained_before.etcd, "etcd"):
+            database.await_writes()
+            eviction = pool.submit(evict, primary)
+            wait_until(count_hooks, "the start of the hook")
+            time.sleep(8)  # in which a primary would hand over if all etcd members worked
+            with frozen(primary.etcd, "etcd"):
+                database.await_writes()
+                assert count_attempts() == 0
+        eviction.result()
+    assert database.await_healthy()[0] is not primary
+    assert count_failures(database.read_rows(), since, POOL) == 0
+    database.check_rows()
+
+
+def test_primary_hands_over_before_the_limit_if_an_etcd_member_stays_away(database: LocalPostgreSQL) -> None:
+    primary, replica, _other = database.await_healthy()
+    count_attempts = primary.watch_log("handing over")
+    with frozen(replica.etcd, "etcd"):
+        run_hook(primary, 30)
+        assert count_attempts() > 0
+        database.await_writes()
+    primary.run("rm", "-f", str(LEAVING))
+    assert database.await_healthy()[0] is not primary
+    database.check_rows()
+
+
 @pytest.mark.parametrize("asker", ["the hook", "a playbook"])
 def test_poolers_go_on_when_patroni_refuses_a_switchover(database: LocalPostgreSQL, asker: str) -> None:
     """Check that the paused poolers go on at once, and fail no transaction, when Patroni refuses a switchover.

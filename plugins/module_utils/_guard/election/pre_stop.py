@@ -13,7 +13,7 @@ from contextlib import suppress
 
 from ..commands import await_replay, pausing_poolers
 from ..patroni import patroni_api
-from ..places import DISMISSED, LEAVING, PROCESSES, STOP, get_name
+from ..places import DISMISSED, LEAVING, PROCESSES, STOP, get_name, list_etcd_hosts
 from . import turns
 from .election import MEMBERS, State
 from .keys import Etcd
@@ -21,13 +21,16 @@ from .peers import Peers, ask_others, ask_own_guard
 from .turns import Step
 
 _BUSY_SECONDS, _ROUND_SECONDS = 0.1, 1.0  # between two steps while it has announced itself, and otherwise
-_PATRONI_SECONDS, _REPLAY_SECONDS = 5.0, 3.0
+_PATRONI_SECONDS, _REPLAY_SECONDS, _ETCD_SECONDS = 5.0, 3.0, 2.0
 # For how long a member may be of no use before it stops without a turn: the first time applies if it has never been of
 # use during this hook, and the second if it has, as before a switchover.
 _BRIEF_SECONDS, _PATIENT_SECONDS = 3.0, 60.0
 _DISMISSAL_SECONDS = 60.0  # from the moment in which a playbook dismisses a member until it has deleted the Pod
 _RETRY_SECONDS = 20.0  # after a switchover that has failed. Each attempt lets the poolers pause
 _SWITCHOVER_SECONDS = 30
+# For how long the drain that has evicted this member may still stop the etcd member in this cluster. One that answers
+# later is on another node, or has its new Pod.
+_ETCD_EVICTION_SECONDS = 30.0
 
 
 def _log(text: str) -> None:
@@ -58,6 +61,12 @@ def _has_failed_probe() -> bool:
             return True
         time.sleep(_BUSY_SECONDS)
     return False
+
+
+def _are_other_etcd_members_healthy() -> bool:
+    """Check that all etcd members are healthy, apart from the one in this cluster."""
+    others = [host for host, neighbour in list_etcd_hosts().items() if neighbour != get_name()]
+    return all(patroni_api.answers(host, "/health", _ETCD_SECONDS) for host in others)
 
 
 def _may_switch_over() -> bool:
@@ -91,11 +100,16 @@ def _hand_over() -> bool:
 
 
 class Departure:
-    """Lead this member through the steps that turns.py prescribes, until it may stop."""
+    """Lead this member through the steps that turns.py prescribes, until it may stop.
 
-    def __init__(self) -> None:
+    ``seconds`` is the time after which the member stops in any case.
+    """
+
+    def __init__(self, seconds: float) -> None:
         self._useless_after = time.monotonic() + _BRIEF_SECONDS
         self._next_switchover = time.monotonic()
+        # Half of the time is left for a switchover, in case an etcd member in another cluster stays away.
+        self._own_etcd_stays_after = time.monotonic() + min(_ETCD_EVICTION_SECONDS, seconds / 2)
 
     def take_step(self) -> str:
         """Ask all guards, take one step towards this member's stop, and return why the member may stop now.
@@ -123,11 +137,18 @@ class Departure:
         elif step is Step.ANNOUNCE:
             LEAVING.touch()
         elif step is Step.HAND_OVER:
-            if time.monotonic() >= self._next_switchover and _hand_over():
+            if time.monotonic() >= self._next_switchover and self._will_etcd_keep_its_quorum() and _hand_over():
                 self._next_switchover = time.monotonic() + _RETRY_SECONDS
             else:
                 LEAVING.unlink(missing_ok=True)
         return "the others can do without it" if step is Step.LEAVE else ""
+
+    def _will_etcd_keep_its_quorum(self) -> bool:
+        """Return False while this drain could take away an etcd member that the quorum needs.
+
+        A switchover stops the primary first. If etcd loses its quorum then, no replica is promoted until it is back.
+        """
+        return time.monotonic() > self._own_etcd_stays_after or _are_other_etcd_members_healthy()
 
 
 def await_turn(seconds: float) -> str:
@@ -139,7 +160,7 @@ def await_turn(seconds: float) -> str:
     began, end = time.time(), time.monotonic() + seconds
     if not _is_dismissed(began) and _has_failed_probe():
         return "its Patroni does not work"
-    departure = Departure()
+    departure = Departure(seconds)
     while not _is_dismissed(began):
         if time.monotonic() >= end:
             return f"its turn has not come within {seconds:g} s"
