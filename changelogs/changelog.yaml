@@ -26,8 +26,8 @@ releases:
           takes and proves one.
         - A keeper in each data plane gives a member a new Pod if its own has ended or is missing, also without the
           control plane. Members of PostgreSQL take turns when several clusters are drained
-          (``postgresql_drain_seconds``), and a primary delays its switchover while its drain could cost etcd the quorum.
-          When a cluster is replaced, ``site`` locks out its old member.
+          (``postgresql_drain_seconds``), and a primary delays its switchover while its drain could cost etcd the
+          quorum. When a cluster is replaced, ``site`` locks out its old member.
         - An inventory can have several databases, in ``postgresql_clusters`` and ``etcd_clusters``. ``site`` reads them
           side by side, and changes them one after the other.
         - etcd 3.5 and 3.6 across clusters, with updates, larger volumes, ``repair``, ``backup`` and ``restore``.
@@ -44,8 +44,8 @@ releases:
         - "``postgresql_users``, ``postgresql_databases`` and ``postgresql_slots`` declare users, databases, extensions
           and replication slots. An application gets its login as a Secret in each cluster. ``postgresql_new_passwords``
           changes passwords, also those of the members."
-        - A replication client that confirms nothing cannot keep the primary from stopping. It is disconnected two
-          seconds after the shutdown has begun, and its slot keeps its position.
+        - A client that reads or confirms nothing cannot keep the primary from stopping. It is disconnected two seconds
+          after the shutdown has begun, and its slot keeps its position. A session that does not react is killed.
         - Usual mistakes lose no data. A misspelled variable stops the run. Fewer days of backups, another store and the
           drop of a database with tables must be accepted each time. An archive never gets a second key. A restore stops
           right after the last commit of its time, and never guesses its archive.

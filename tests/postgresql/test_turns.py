@@ -49,6 +49,11 @@ def evict(cluster: LocalCluster) -> tuple[float, float]:
     return began, ended
 
 
+def is_in_failsafe_mode(cluster: LocalCluster) -> bool:
+    """Return whether the Patroni of this member reports its failsafe mode, in which a replica takes no leader key."""
+    return "failsafe_mode_is_active" in cluster.run("curl", "-sSk", f"https://127.0.0.1:{API_PORT}/patroni")
+
+
 def test_members_that_are_evicted_together_take_turns(database: LocalPostgreSQL) -> None:
     since = time.time()
     with ThreadPoolExecutor(len(database.clusters)) as pool:
@@ -97,7 +102,7 @@ def test_primary_stays_while_a_replica_does_not_replay(database: LocalPostgreSQL
 
 def test_primary_stays_while_its_drain_could_cost_etcd_the_quorum(database: LocalPostgreSQL) -> None:
     """Check a drain that begins before the etcd member of the cluster that was drained before it has returned."""
-    primary, drained_before, _other = database.await_healthy()
+    primary, drained_before, other = database.await_healthy()
     since = time.time()
     count_hooks, count_attempts = primary.watch_log("is asked to stop"), primary.watch_log("handing over")
     with ThreadPoolExecutor(1) as pool:
@@ -109,6 +114,9 @@ def test_primary_stays_while_its_drain_could_cost_etcd_the_quorum(database: Loca
             with frozen(primary.etcd, "etcd"):
                 database.await_writes()
                 assert count_attempts() == 0
+                wait_until(lambda: is_in_failsafe_mode(other), "the failsafe mode of a replica")
+        wait_until(count_attempts, "the switchover")
+        assert not is_in_failsafe_mode(other) and not is_in_failsafe_mode(drained_before)
         eviction.result()
     assert database.await_healthy()[0] is not primary
     assert count_failures(database.read_rows(), since, POOL) == 0

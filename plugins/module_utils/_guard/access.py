@@ -14,7 +14,7 @@ import signal
 import time
 from contextlib import suppress
 
-from .places import GUARDED, OUTSIDERS, read_processes, read_run
+from .places import GUARDED, OUTSIDERS, read_pid_file, read_processes, read_run
 from .session import Session
 
 # Our own accounts keep their sessions until repair has corrected them. If the role replicator is missing, the sessions
@@ -38,9 +38,13 @@ WHERE locktype = 'virtualxid' AND virtualxid = virtualtransaction AND pid IS NOT
   WHERE usesysid IS NOT NULL OR backend_type NOT IN ('client backend', 'walsender'))
 """
 _LOGIN_SECONDS = 30
-_SHUTDOWN_SECONDS = 2  # in which the replication clients of users can confirm the last WAL
-# The title of a WAL sender has the user, the SQL database if the replication is logical, and the client's address.
-_CLIENT_SENDER = re.compile(r"postgres: \S+ walsender (?!replicator \S+\(\d+\))")
+_TERMINATE_SECONDS = 2  # of a shutdown, in which the replication clients of users can confirm the last WAL
+_KILL_SECONDS = 6
+# The title of a session has the user, perhaps the SQL database, the client's address, and then the activity.
+_USER_PROCESS = re.compile(r"postgres: .*(\(\d+\)|\[local\]|(autovacuum|logical replication .*) worker)", re.DOTALL)
+_MEMBER_SENDER = re.compile(
+    r"postgres: \S+ walsender replicator \S+\(\d+\) (START_REPLICATION|streaming [0-9A-F]+/[0-9A-F]+)"
+)
 _logger = logging.getLogger(__name__)
 
 
@@ -76,37 +80,49 @@ class LoginWatch:
                 session.query("SELECT pg_terminate_backend(%s)", pid)
 
 
-def is_client_sender(title: str) -> bool:
-    """Return whether the title of a process is that of a WAL sender that serves anybody but another member."""
-    return bool(_CLIENT_SENDER.match(title))
+def serves_a_user(title: str) -> bool:
+    """Return whether the title of a process is that of a session, or of a worker that can run a user's functions.
+
+    The result is False for the WAL sender of another member, and for PostgreSQL's own background processes. No name of
+    a role or a SQL database can make the title of a session look like one of these.
+    """
+    return bool(_USER_PROCESS.match(title)) and not _MEMBER_SENDER.fullmatch(title.rstrip("\0 "))
 
 
 class ShutdownWatch:
-    """Watch the shutdown of PostgreSQL, and end the WAL senders of users' clients that hold it up.
+    """Watch the shutdown of PostgreSQL, and end the processes of users that hold it up.
 
-    A fast shutdown waits until each replication client has confirmed all WAL. A client that stays alive but confirms
-    nothing, such as a connector whose target is down, makes that last for ever. The member can neither write nor vote
-    meanwhile. A client that has a replication slot can go on later from the position of that slot.
+    A fast shutdown waits until each session has ended, and until each replication client has confirmed all WAL. A
+    client that stays connected but reads or confirms nothing makes that last for ever. The member can neither write nor
+    vote meanwhile. A client that has a replication slot can go on later from the position of that slot.
     """
 
     def __init__(self) -> None:
-        self._first_seen: dict[str, float] = {}  # the run of the server that is stopping -> monotonic time
+        self._first_seen: dict[tuple[str, int], float] = {}  # (run of the server, process ID) -> monotonic time
 
-    def end_stalled_senders(self) -> None:
-        """End the WAL senders of users' clients once a shutdown has been seen for two seconds. Raises OSError.
+    def end_stalled_processes(self) -> None:
+        """Signal the processes of users that have been seen in a shutdown for two seconds. Raises OSError.
 
-        Call this repeatedly: a sender whose connection is full needs a second signal, because it blocks on the error
-        message for the first. This uses signals, because a server that is stopping runs no SQL.
+        Call this repeatedly: a process whose connection is full needs a second SIGTERM, because it blocks on the error
+        message for the first. A process that is still there after six seconds is killed, which turns the shutdown into
+        a crash. This uses signals, because a server that is stopping runs no SQL.
         """
         run, status = read_run()
-        if status != "stopping":
-            return
+        pids = _list_user_processes() if status == "stopping" else []
         now = time.monotonic()
-        self._first_seen = {run: self._first_seen.get(run, now)}
-        if now - self._first_seen[run] < _SHUTDOWN_SECONDS:
-            return
-        for pid, title in read_processes("cmdline").items():
-            if is_client_sender(title):
-                _logger.warning("ending the WAL sender %d: its client keeps PostgreSQL from stopping", pid)
+        self._first_seen = {(run, pid): self._first_seen.get((run, pid), now) for pid in pids}
+        for (_run, pid), began in self._first_seen.items():
+            if now - began > _TERMINATE_SECONDS:
+                number = signal.SIGKILL if now - began > _KILL_SECONDS else signal.SIGTERM
+                _logger.warning("sending %s to the process %d: it keeps PostgreSQL from stopping", number.name, pid)
                 with suppress(ProcessLookupError):
-                    os.kill(pid, signal.SIGTERM)
+                    os.kill(pid, number)
+
+
+def _list_user_processes() -> list[int]:
+    """Return the IDs of the processes of PostgreSQL that serve users, also before their login. Raises OSError."""
+    titles = read_processes("cmdline")
+    lines = read_pid_file()
+    # Until its client has sent a first message, a process has the command line of the postmaster.
+    untitled = titles.pop(int(lines[0]), None) if lines else None
+    return [pid for pid, title in titles.items() if title == untitled or serves_a_user(title)]

@@ -499,7 +499,7 @@ def main() -> None:
         (guard.member.server.probe_volume, _VOLUME_SECONDS),
         (guard.check_its_certificate, _CERTIFICATE_SECONDS),
         (guard.check_the_sessions, _SESSION_SECONDS),
-        (access.ShutdownWatch().end_stalled_senders, _SHUTDOWN_SECONDS),
+        (access.ShutdownWatch().end_stalled_processes, _SHUTDOWN_SECONDS),
         (guard.choose_passwords, _PASSWORD_SECONDS),
     ):
         threading.Thread(target=guard.repeat, args=[step, pause], daemon=True).start()

@@ -13,7 +13,7 @@ from contextlib import suppress
 
 from ..commands import await_replay, pausing_poolers
 from ..patroni import patroni_api
-from ..places import DISMISSED, LEAVING, PROCESSES, STOP, get_name, list_etcd_hosts
+from ..places import DISMISSED, LEAVING, PROCESSES, STOP, get_name, list_etcd_hosts, list_siblings
 from . import turns
 from .election import MEMBERS, State
 from .keys import Etcd
@@ -72,11 +72,14 @@ def _are_other_etcd_members_healthy() -> bool:
 def _may_switch_over() -> bool:
     """Check that a switchover would succeed at once, because the poolers pause for it.
 
-    This member must have the leader key, Patroni must not be paused, and both replicas must stream. This waits up to
-    three seconds for them to replay the present WAL. Raises OSError and ValueError.
+    This member must have the leader key, Patroni must not be paused, and both replicas must stream and be out of the
+    failsafe mode. This waits up to three seconds for them to replay the present WAL. Raises OSError and ValueError.
     """
     keys = Etcd(Peers()).read()
     if keys.is_paused or keys.holder != get_name():
+        return False
+    # A replica in that mode takes no free leader key, because it believes that the primary only cannot reach etcd.
+    if any(patroni_api.is_in_failsafe_mode(name) for name in list_siblings(get_name()) if name != get_name()):
         return False
     # Patroni may choose a replica that receives the WAL and does not replay it. Clients would wait for that.
     return patroni_api.count_streaming() == MEMBERS - 1 and await_replay(_REPLAY_SECONDS)

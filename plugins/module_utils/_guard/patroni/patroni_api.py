@@ -1,10 +1,11 @@
 # Private to this collection.
-"""Send requests to the REST API of the Patroni in this container, and HTTPS requests to etcd."""
+"""Send requests to the REST API of Patroni, mostly in this container, and HTTPS requests to etcd."""
 
 from __future__ import annotations
 
 import base64
 import json
+import ssl
 from collections.abc import Mapping
 from contextlib import closing, suppress
 from http import HTTPStatus
@@ -12,22 +13,28 @@ from http.client import HTTPException, HTTPSConnection
 from typing import Any
 
 from ..passwords import get_password
-from ..places import API_PORT, API_USER
-from ..tls import load_etcd_context, make_unverified_context
+from ..places import API_PORT, API_USER, get_host
+from ..tls import load_etcd_context, load_member_context, make_unverified_context
 
 _API = f"127.0.0.1:{API_PORT}"
 
 
+def _choose_context(host: str) -> ssl.SSLContext:
+    """Return the TLS context for this ``HOST:PORT`` of the local Patroni, another Patroni or an etcd member."""
+    if host == _API:
+        return make_unverified_context()
+    return load_member_context() if host.endswith(f":{API_PORT}") else load_etcd_context()
+
+
 def send(host: str, path: str, body: Any = None, authorization: str = "", seconds: float = 2.0) -> tuple[int, bytes]:
-    """Send an HTTPS request to the local Patroni or to an etcd member, and return the status and the body.
+    """Send an HTTPS request to a Patroni or to an etcd member, and return the status and the body.
 
     ``host`` is ``HOST:PORT``. With a ``body``, the request is a POST of that value as JSON, and otherwise a GET. The
-    certificate of etcd is checked, and that of the local Patroni is not. Raises OSError.
+    server's certificate is checked, except that of the local Patroni. Raises OSError.
     """
     headers: Mapping[str, str] = {"Authorization": authorization} if authorization else {}
-    context = make_unverified_context() if host == _API else load_etcd_context()
     try:
-        with closing(HTTPSConnection(host, timeout=seconds, context=context)) as connection:
+        with closing(HTTPSConnection(host, timeout=seconds, context=_choose_context(host))) as connection:
             if body is None:
                 connection.request("GET", path, headers=headers)
             else:
@@ -68,6 +75,16 @@ def is_leader() -> bool:
 def is_starting_server() -> bool:
     """Ask Patroni whether it is starting PostgreSQL now. Raises OSError."""
     return bool(json.loads(send(_API, "/patroni")[1]).get("state") == "starting")
+
+
+def is_in_failsafe_mode(member: str) -> bool:
+    """Ask the Patroni of this member whether its failsafe mode is active. No answer counts as no.
+
+    On a replica, that lasts until 20 seconds (``ttl``) after the last request of a primary without etcd.
+    """
+    with suppress(OSError, ValueError):
+        return bool(json.loads(send(f"{get_host(member)}:{API_PORT}", "/patroni")[1]).get("failsafe_mode_is_active"))
+    return False
 
 
 def count_streaming() -> int:
