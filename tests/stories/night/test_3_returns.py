@@ -8,7 +8,7 @@ from pathlib import Path
 
 from helpers.drains import await_new_pod, cordoned, evict, list_members, read_uid, without_keepers
 from helpers.etcd_repairs import MESH, RISKS, refuse, run, run_in_member, succeed
-from helpers.failover import OPERATOR_NAMESPACE, get_object, run_with_short_window
+from helpers.failover import OPERATOR_NAMESPACE, get_marks, get_object, run_with_short_window
 from helpers.interrupted_runs import RESTORE_CHANGES, run_with_command
 from helpers.labs import inject_faults
 from helpers.playbooks import SITE, kubectl
@@ -33,11 +33,13 @@ RECORD = "kubeblocks-multicluster-contexts"
 def take_back_one_by_one(lab: Lab, contexts: Sequence[str]) -> None:
     """Remove the marks of clusters whose members of etcd were given up and have no Pods, and repair these members.
 
-    For each cluster, failback is expected to fail before repair succeeds. In the end, site must succeed, and status
-    must report no paused keeper.
+    For each cluster, failback must remove the mark and then fail for the missing member, before repair succeeds. In the
+    end, site must succeed, and status must report no paused keeper.
     """
     for context in contexts:
-        refuse(lab, "failback", failover_names=[context], kubeblocks_accept_once=RISKS, failover_members_timeout=10)
+        variables = {"failover_names": [context], "kubeblocks_accept_once": RISKS, "failover_members_timeout": 10}
+        output = refuse(lab, "failback", **variables)
+        assert context not in get_marks(lab), output
         succeed(lab, "repair", kubeblocks_database="etcd")
     succeed(lab, "site")
     assert "paused" not in succeed(lab, "status")
