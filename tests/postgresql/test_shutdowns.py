@@ -46,16 +46,21 @@ def test_writes_return_although_a_session_reads_nothing(database: LocalPostgreSQ
     primary, replica, lost = database.await_healthy()
     begin = len(primary.read_log())
     primary.query("CREATE ROLE stalled LOGIN PASSWORD 'of-stalled'")
-    address = f"host={primary.member.name} user=stalled password=of-stalled dbname=postgres"
+    # Other tests share this PostgreSQL, and may have closed the SQL database postgres to ordinary users.
+    primary.query("CREATE DATABASE stalled TEMPLATE template0")
+    address = f"host={primary.member.name} user=stalled password=of-stalled dbname=stalled"
     with ThreadPoolExecutor() as pool:
         client = pool.submit(replica.run, "python3", "-c", SESSION, address)
-        pid = wait_for(lambda: primary.query(FIND_SESSION), bool)
+        pid = wait_for(lambda: primary.query(FIND_SESSION), lambda found: found or client.done())
+        assert pid, client.result()
         with cut_off(database, lost):
             request_restart(primary)
             assert client.result() == "closed"
             database.await_writes(primary, replica)
     assert pid in list_signalled(primary.read_log()[begin:], "SIGTERM")
-    database.await_healthy()[0].query("DROP ROLE stalled")
+    primary = database.await_healthy()[0]
+    primary.query("DROP DATABASE stalled")
+    primary.query("DROP ROLE stalled")
     database.check_rows()
 
 
