@@ -44,8 +44,9 @@ releases:
         - "``postgresql_users``, ``postgresql_databases`` and ``postgresql_slots`` declare users, databases, extensions
           and replication slots. An application gets its login as a Secret in each cluster. ``postgresql_new_passwords``
           changes passwords, also those of the members."
-        - A client that reads or confirms nothing cannot keep the primary from stopping. It is disconnected two seconds
-          after the shutdown has begun, and its slot keeps its position. A session that does not react is killed.
+        - A client that has stopped reading, or a replication client that has stopped confirming WAL, cannot keep the
+          primary from stopping. The client is disconnected two seconds after the shutdown has begun, and a replication
+          slot keeps its position. A session that does not react is killed.
         - Usual mistakes lose no data. A misspelled variable stops the run. Fewer days of backups, another store and the
           drop of a database with tables must be accepted each time. An archive never gets a second key. A restore stops
           right after the last commit of its time, and never guesses its archive.
