@@ -19,6 +19,7 @@ SOLITARY_STORIES = (
     "lab",  # It checks that a lab leaves nothing on the whole machine.
     "many_databases",  # Its sixty Pods take both processors.
     "night",  # Its playbooks keep their default timeouts, which a second PostgreSQL on two processors can exceed.
+    "postgresql_backups",  # A restore runs a second PostgreSQL, and the members of another lab then miss deadlines.
     "postgresql_versions",  # Two PostgreSQL databases with their proxies and two etcd clusters take both processors.
 )
 
