@@ -49,6 +49,11 @@ def evict(cluster: LocalCluster) -> tuple[float, float]:
     return began, ended
 
 
+def count_pauses(cluster: LocalCluster) -> int:
+    """Return how often the pooler in this cluster has paused so far."""
+    return cluster.proxy.containers["pgbouncer"].log.read_text().count("PAUSE command issued")
+
+
 def is_in_failsafe_mode(cluster: LocalCluster) -> bool:
     """Return whether the Patroni of this member reports its failsafe mode, in which a replica takes no leader key."""
     return "failsafe_mode_is_active" in cluster.run("curl", "-sSk", f"https://127.0.0.1:{API_PORT}/patroni")
@@ -103,7 +108,7 @@ def test_primary_stays_while_a_replica_does_not_replay(database: LocalPostgreSQL
 def test_primary_stays_while_its_drain_could_cost_etcd_the_quorum(database: LocalPostgreSQL) -> None:
     """Check a drain that begins before the etcd member of the cluster that was drained before it has returned."""
     primary, drained_before, other = database.await_healthy()
-    since = time.time()
+    since, pauses = time.time(), count_pauses(other)
     count_hooks, count_attempts = primary.watch_log("is asked to stop"), primary.watch_log("handing over")
     with ThreadPoolExecutor(1) as pool:
         with frozen(drained_before.etcd, "etcd"):
@@ -119,6 +124,7 @@ def test_primary_stays_while_its_drain_could_cost_etcd_the_quorum(database: Loca
         assert not is_in_failsafe_mode(other) and not is_in_failsafe_mode(drained_before)
         eviction.result()
     assert database.await_healthy()[0] is not primary
+    assert count_pauses(other) == pauses + 1
     assert count_failures(database.read_rows(), since, POOL) == 0
     database.check_rows()
 
@@ -136,22 +142,24 @@ def test_primary_hands_over_before_the_limit_if_an_etcd_member_stays_away(databa
 
 
 @pytest.mark.parametrize("asker", ["the hook", "a playbook"])
-def test_poolers_go_on_when_patroni_refuses_a_switchover(database: LocalPostgreSQL, asker: str) -> None:
-    """Check that the paused poolers go on at once, and fail no transaction, when Patroni refuses a switchover.
+def test_poolers_do_not_pause_for_a_switchover_that_patroni_refuses(database: LocalPostgreSQL, asker: str) -> None:
+    """Check that the poolers do not pause before Patroni stops the primary, because clients would wait longer.
 
     In a drain, Patroni also refuses if the member of etcd in its cluster stops at that moment.
     """
     primary, *replicas = database.await_healthy()
     name, since = primary.member.name, time.time()
     count_requests = primary.watch_log("received switchover request")
+    pauses = count_pauses(primary)
     with dropped([primary.member], [each.member for each in replicas], API_PORT):
         if asker == "the hook":
             wait_until(lambda: run_hook(primary, 2) and count_requests(), "an attempt to hand over")
         else:
             client = database.clients[primary.context]
             with pytest.raises(ApiError, match="no good candidates"):
-                send(client, NAMESPACE, name, "POST switchover", {"leader": name}, holds_poolers=True)
-        database.await_writes(timeout=4)  # without a notification, the poolers would pause several seconds longer
+                send(client, NAMESPACE, name, "POST switchover", {"leader": name})
+        database.await_writes(timeout=4)
+    assert count_pauses(primary) == pauses
     primary.run("rm", "-f", str(LEAVING))
     assert database.await_healthy()[0] is primary
     assert count_failures(database.read_rows(), since, POOL) == 0

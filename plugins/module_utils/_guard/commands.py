@@ -13,12 +13,11 @@ import os
 import shutil
 import signal
 import socket
-import subprocess
 import sys
 import threading
 import time
-from collections.abc import Callable, Iterator, Mapping
-from contextlib import closing, contextmanager, suppress
+from collections.abc import Callable, Mapping
+from contextlib import closing, suppress
 from dataclasses import replace
 from functools import partial
 from http import HTTPStatus
@@ -50,8 +49,6 @@ WHERE NOT rolsuper AND p.transaction IN (
   WHERE waiting.pid = %s AND NOT waiting.granted)
 """
 _LIST_REPLAYED = "SELECT application_name FROM pg_stat_replication WHERE usename = 'replicator' AND replay_lsn >= %s"
-# A pooler that has paused waits for the end of this session, and goes on when it has a new one.
-_RESUME_POOLERS = "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE usename = %s AND application_name = %s"
 # Each user can take the advisory lock of the poolers, and all clients would then wait for that user.
 _END_STRANGERS = (
     "SELECT pg_terminate_backend(pid) FROM pg_locks JOIN pg_stat_activity USING (pid) "  # noqa: S608 - constants
@@ -469,40 +466,6 @@ def await_replay(seconds: float) -> bool:
     return False
 
 
-@contextmanager
-def pausing_poolers(seconds: int) -> Iterator[None]:
-    """Make a checkpoint, and let the poolers pause during a block that asks Patroni to stop the primary.
-
-    ``seconds`` limits the checkpoint. Patroni lets the poolers pause too, but the proxies may end sessions before that.
-    If the primary still runs after the block, for example because Patroni has refused, the poolers go on at once. The
-    block also runs if the checkpoint or the pause has failed.
-    """
-    import psycopg2
-
-    connection = None
-    with suppress(psycopg2.Error):
-        connection = _connect(seconds)
-        connection.cursor().execute("CHECKPOINT")  # or it would be made while the poolers wait
-    subprocess.run(make_hold_command(), stdin=subprocess.DEVNULL, stderr=subprocess.DEVNULL, check=False)
-    try:
-        yield
-    finally:
-        if connection:
-            with suppress(psycopg2.Error), closing(connection):  # this session has ended if the primary has stopped
-                connection.cursor().execute(_RESUME_POOLERS, [places.POOLER, HOLD_CHANNEL])
-
-
-def stop_primary(method: str, path: str, seconds: str) -> None:
-    """Make a checkpoint, let the poolers pause, and send the local Patroni a request that stops the primary.
-
-    As in ``send``, the body is one line of standard input, ``path`` has no leading slash, and the response is printed
-    with its HTTP status. ``seconds`` limits both the checkpoint and the request. The poolers go on at once if the
-    primary still runs afterwards.
-    """
-    with pausing_poolers(int(float(seconds))):
-        send(method, path, seconds)
-
-
 def hold() -> None:
     """Ask the launcher to stop Patroni and PostgreSQL, and keep them stopped while the file ``STOP`` exists.
 
@@ -537,7 +500,6 @@ COMMANDS: list[Callable[..., None]] = [
     probe,
     run_sql,
     send,
-    stop_primary,
     hold,
     try_copy,
     try_patroni,

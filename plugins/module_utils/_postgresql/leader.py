@@ -66,16 +66,15 @@ class Switchover(LeaderMove):
     def _request(self, leader: Candidate, body: Mapping[str, str]) -> None:
         """Send the request for a switchover to the primary, and repeat it briefly if Patroni sees no candidate.
 
-        ``body`` has the Pod of the ``leader``, and may have that of a ``candidate``. The poolers pause first. Patroni
-        learns from the coordinator that a member has started, which takes a round of its loop. It stops nothing when it
-        refuses for that reason. Raises ApiError if Patroni refuses for another reason, or still refuses after six
-        seconds.
+        ``body`` has the Pod of the ``leader``, and may have that of a ``candidate``. Patroni learns from the
+        coordinator that a member has started, which takes a round of its loop. It stops nothing when it refuses for
+        that reason. Raises ApiError if Patroni refuses for another reason, or still refuses after six seconds.
         """
         client = self.clients[leader.context]
         deadline = time.monotonic() + _NEWS_SECONDS
         while True:
             try:
-                return send(client, self.database.namespace, leader.pod, "POST switchover", body, holds_poolers=True)
+                return send(client, self.database.namespace, leader.pod, "POST switchover", body)
             except ApiError as problem:
                 if "no good candidates" not in problem.reason or time.monotonic() > deadline:
                     raise

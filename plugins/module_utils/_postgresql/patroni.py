@@ -164,17 +164,14 @@ def make_probe(apis: Mapping[str, str]) -> list[str]:
     return _make_command(commands.probe, *(f"{context},{server}" for context, server in apis.items()))
 
 
-def send(
-    client: Client, namespace: str, pod: str, request: str, body: Mapping[str, Any], *, holds_poolers: bool = False
-) -> None:
+def send(client: Client, namespace: str, pod: str, request: str, body: Mapping[str, Any]) -> None:
     """Send a request with a JSON body to the REST API of a member's Patroni.
 
-    ``request`` is the method and the path, such as ``PATCH config``. Set ``holds_poolers`` for a request that stops a
-    primary, so that the poolers pause first. Raises ApiError unless Patroni accepts the request.
+    ``request`` is the method and the path, such as ``PATCH config``. Raises ApiError unless Patroni accepts the
+    request.
     """
-    function = commands.stop_primary if holds_poolers else commands.send
-    command = _make_command(function, *request.split(), f"{_WRITE_SECONDS:g}")
-    output = client.execute(namespace, pod, POSTGRESQL, command, 2 * _WRITE_SECONDS + 10, f"{json.dumps(body)}\n")[1]
+    command = _make_command(commands.send, *request.split(), f"{_WRITE_SECONDS:g}")
+    output = client.execute(namespace, pod, POSTGRESQL, command, _WRITE_SECONDS + 10, f"{json.dumps(body)}\n")[1]
     text, _newline, status = output.rpartition("\n")
     if status not in ("200", "202"):
         target = f"Patroni in Pod {namespace}/{pod}"

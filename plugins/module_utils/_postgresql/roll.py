@@ -228,7 +228,7 @@ class MemberRoll(Roll):
             self.lock()
             self.module.display(f"{self.database.key}: restart {pod}: its volume has room again")
             change_volume(self.get_client(pod), namespace, pod, "renew-reserve")
-            send(self.get_client(pod), namespace, pod, "POST restart", {}, holds_poolers=True)
+            send(self.get_client(pod), namespace, pod, "POST restart", {})
             self.run()
         return pods
 
@@ -366,7 +366,7 @@ class SetupRoll(MemberRoll):
             super().move_leader(member)
             return
         self.module.display(f"{self.database.key}: restart the primary {self.describe(member)}")
-        send(self.get_client(member.pod), self.database.namespace, member.pod, "POST restart", {}, holds_poolers=True)
+        send(self.get_client(member.pod), self.database.namespace, member.pod, "POST restart", {})
         self.replaced.append(member.pod)
 
     def require_parameters(self) -> None:

@@ -11,7 +11,7 @@ import sys
 import time
 from contextlib import suppress
 
-from ..commands import await_replay, pausing_poolers
+from ..commands import await_replay
 from ..patroni import patroni_api
 from ..places import DISMISSED, LEAVING, PROCESSES, STOP, get_name, list_etcd_hosts, list_siblings
 from . import turns
@@ -26,7 +26,7 @@ _PATRONI_SECONDS, _REPLAY_SECONDS, _ETCD_SECONDS = 5.0, 3.0, 2.0
 # use during this hook, and the second if it has, as before a switchover.
 _BRIEF_SECONDS, _PATIENT_SECONDS = 3.0, 60.0
 _DISMISSAL_SECONDS = 60.0  # from the moment in which a playbook dismisses a member until it has deleted the Pod
-_RETRY_SECONDS = 20.0  # after a switchover that has failed. Each attempt lets the poolers pause
+_RETRY_SECONDS = 20.0  # after a switchover that has failed. Each attempt can interrupt the clients
 _SWITCHOVER_SECONDS = 30
 # For how long the drain that has evicted this member may still stop the etcd member in this cluster. One that answers
 # later is on another node, or has its new Pod.
@@ -70,7 +70,7 @@ def _are_other_etcd_members_healthy() -> bool:
 
 
 def _may_switch_over() -> bool:
-    """Check that a switchover would succeed at once, because the poolers pause for it.
+    """Check that a switchover would succeed at once, because clients cannot write until it has ended.
 
     This member must have the leader key, Patroni must not be paused, and both replicas must stream and be out of the
     failsafe mode. This waits up to three seconds for them to replay the present WAL. Raises OSError and ValueError.
@@ -88,8 +88,7 @@ def _may_switch_over() -> bool:
 def _hand_over() -> bool:
     """Ask Patroni for a switchover if one is possible, and return whether it was asked.
 
-    The poolers pause meanwhile, and this waits up to 30 seconds for Patroni's answer. The result is also True if the
-    switchover has failed.
+    This waits up to 30 seconds for Patroni's answer. The result is also True if the switchover has failed.
     """
     try:
         if not _may_switch_over():
@@ -97,7 +96,7 @@ def _hand_over() -> bool:
     except (OSError, ValueError):
         return False
     _log("handing over before this member stops")
-    with suppress(OSError), pausing_poolers(_SWITCHOVER_SECONDS):
+    with suppress(OSError):
         patroni_api.switch_over(get_name(), _SWITCHOVER_SECONDS)
     return True
 
@@ -140,16 +139,17 @@ class Departure:
         elif step is Step.ANNOUNCE:
             LEAVING.touch()
         elif step is Step.HAND_OVER:
-            if time.monotonic() >= self._next_switchover and self._will_etcd_keep_its_quorum() and _hand_over():
+            if time.monotonic() >= self._next_switchover and self._is_etcd_ready() and _hand_over():
                 self._next_switchover = time.monotonic() + _RETRY_SECONDS
             else:
                 LEAVING.unlink(missing_ok=True)
         return "the others can do without it" if step is Step.LEAVE else ""
 
-    def _will_etcd_keep_its_quorum(self) -> bool:
-        """Return False while this drain could take away an etcd member that the quorum needs.
+    def _is_etcd_ready(self) -> bool:
+        """Check that the etcd members in the other clusters are healthy, or that the time to wait for them is over.
 
-        A switchover stops the primary first. If etcd loses its quorum then, no replica is promoted until it is back.
+        The drain may stop the etcd member in this cluster. If etcd loses its quorum by that after the switchover has
+        stopped the primary, no replica is promoted until etcd works again.
         """
         return time.monotonic() > self._own_etcd_stays_after or _are_other_etcd_members_healthy()
 

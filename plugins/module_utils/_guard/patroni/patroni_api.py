@@ -80,7 +80,8 @@ def is_starting_server() -> bool:
 def is_in_failsafe_mode(member: str) -> bool:
     """Ask the Patroni of this member whether its failsafe mode is active. No answer counts as no.
 
-    On a replica, that lasts until 20 seconds (``ttl``) after the last request of a primary without etcd.
+    A primary that cannot reach etcd tells the replicas that it is alive. They then stay in this mode for 20 seconds,
+    which is Patroni's ``ttl``.
     """
     with suppress(OSError, ValueError):
         return bool(json.loads(send(f"{get_host(member)}:{API_PORT}", "/patroni")[1]).get("failsafe_mode_is_active"))

@@ -53,7 +53,7 @@ def _try_connection(password: str) -> Any:
     address = f"host=127.0.0.1 port={PORT} dbname=postgres user={POOLER} connect_timeout=3"
     with suppress(psycopg2.Error):
         options = "-c search_path=pg_catalog -c idle_session_timeout=0"
-        connection = psycopg2.connect(address, password=password, options=options, application_name=HOLD_CHANNEL)
+        connection = psycopg2.connect(address, password=password, options=options)
         connection.autocommit = True
         return connection
     return None
