@@ -12,6 +12,7 @@ import pytest
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._guard.places import API_PORT, DISMISSED, LEAVING
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ApiError
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.members import EVICTED
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.leader import Switchover
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.members import read_members
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.patroni import dismiss, send
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.settings import POSTGRESQL
@@ -126,6 +127,23 @@ def test_primary_stays_while_its_drain_could_cost_etcd_the_quorum(database: Loca
     assert database.await_healthy()[0] is not primary
     assert count_pauses(other) == pauses + 1
     assert count_failures(database.read_rows(), since, POOL) == 0
+    database.check_rows()
+
+
+def test_playbook_waits_with_a_switchover_for_the_end_of_the_failsafe_mode(database: LocalPostgreSQL) -> None:
+    """Check a switchover that a playbook begins just after etcd has regained its quorum."""
+    primary, target, other = database.await_healthy()
+    move = Switchover(database.clients, database.database, requested=target.member.name)
+    choice = move.choose()
+    count_requests = primary.watch_log("received switchover request")
+    with frozen(primary.etcd, "etcd"), frozen(other.etcd, "etcd"):
+        wait_until(lambda: is_in_failsafe_mode(target), "the failsafe mode of the target")
+    with ThreadPoolExecutor(1) as pool:
+        switchover = pool.submit(move.apply, choice)
+        wait_until(lambda: count_requests() or switchover.done(), "the request for the switchover")
+        assert not is_in_failsafe_mode(target)
+        switchover.result()
+    assert database.await_healthy()[0] is target
     database.check_rows()
 
 

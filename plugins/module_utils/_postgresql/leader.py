@@ -89,12 +89,14 @@ class Switchover(LeaderMove):
         """Return whether both replicas are equally welcome as the primary, and both have replayed up to ``lsn``.
 
         They are not equally welcome if a certain member was requested, or if the cluster of one is avoided or marked.
-        Otherwise the members are asked, and all three must be healthy and have reached ``lsn``, a WAL position in
-        bytes.
+        Otherwise the members are asked, and all three must be healthy, be out of Patroni's failsafe mode, and have
+        reached ``lsn``, a WAL position in bytes.
         """
         if self.requested or {*self.avoided, *self.marked} & {*self.database.placement} - {leader.context}:
             return False
         reports = read_reports(self.clients, self.database, asks_server=True)
+        if any(report.is_in_failsafe_mode for report in reports.values()):
+            return False
         ready = {pod for pod, report in reports.items() if report.is_healthy and report.lsn >= lsn}
         return ready == {*self.database.pods}
 
@@ -102,7 +104,8 @@ class Switchover(LeaderMove):
         """Wait until the target streams and has replayed the WAL up to ``lsn``, or raise ApiError.
 
         After a switchover, writes would stop until the target has replayed all of the WAL. A small lag does not show
-        that it replays at all, so it must also reach ``lsn``.
+        that it replays at all, so it must also reach ``lsn``. And it must have left Patroni's failsafe mode, in which
+        it would not take the leader key. That mode lasts for up to 20 seconds after the coordinator has returned.
         """
 
         def find_missing() -> list[str]:
@@ -110,6 +113,8 @@ class Switchover(LeaderMove):
             if report and report.is_streaming and report.guard and leader.pod in report.guard.heard:
                 if not report.is_healthy:
                     return [f"{target} lags by {format_size(report.lag)}"]
+                if report.is_in_failsafe_mode:
+                    return [f"{target} is in the failsafe mode of Patroni, because the coordinator has failed"]
                 if not report.has_server_answered:
                     return [f"{target} does not say how much of its WAL it has replayed"]
                 return [f"{target} does not replay its WAL"] if report.lsn < lsn else []

@@ -123,7 +123,7 @@ def test_switchover_that_fails_is_taken_back(database: LocalPostgreSQL, monkeypa
     key = f"{database.setup.prefix}failover"
     with ExitStack() as stack:
 
-        def hang(client: LocalCluster, *_arguments: Any, **_options: bool) -> None:
+        def hang(client: LocalCluster, *_arguments: Any) -> None:
             stack.enter_context(frozen(primary.member, "patroni"))
             target.etcd.etcdctl("put", key, f'{{"leader": "{primary.member.name}", "member": "{target.member.name}"}}')
             raise ApiError(client.context, "send", "the request", "it does not respond")

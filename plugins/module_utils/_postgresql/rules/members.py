@@ -66,6 +66,7 @@ class Report:
     state: str = "running"
     is_primary: bool = False
     is_streaming: bool = False
+    is_in_failsafe_mode: bool = False  # Its Patroni believes that the primary works without the coordinator.
     timeline: int = 0
     lag: int = 0  # The bytes of WAL by which a standby is behind the primary.
     leader: str = ""  # The member with the leader key, or empty if this member knows none.
@@ -185,6 +186,7 @@ def _parse_patroni(pod: str, own: Mapping[str, Any], cluster: Mapping[str, Any],
     version = int(own.get("server_version", 0))
     streams = [each for each in own.get("replication", []) if each["state"] == "streaming"]
     confirming = {each["application_name"] for each in streams if each["sync_state"] in ("quorum", "sync")}
+    is_in_failsafe_mode = bool(own.get("failsafe_mode_is_active"))
     settings.keys()  # raises AttributeError if the settings are no JSON object
     return Report(
         pod,
@@ -194,8 +196,9 @@ def _parse_patroni(pod: str, own: Mapping[str, Any], cluster: Mapping[str, Any],
         state=clean_text(own["state"]),
         is_primary=is_primary,
         is_streaming=own.get("replication_state") == "streaming",
+        is_in_failsafe_mode=is_in_failsafe_mode,
         timeline=int(own.get("timeline") or 0),
-        leader=leader or (pod if is_primary and own.get("failsafe_mode_is_active") else ""),
+        leader=leader or (pod if is_primary and is_in_failsafe_mode else ""),
         confirming=[name for name in list_siblings(pod) if name in confirming],
         settings=settings,
         pending=[clean_text(name) for name in own.get("pending_restart_reason", ())],
