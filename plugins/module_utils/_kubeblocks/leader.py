@@ -52,7 +52,7 @@ class LeaderMove(ABC):
         except ApiError:
             # Another election may have been faster, or the answer was lost.
             after = self.choose()
-            if after.target or after.problem:
+            if after.find_doubt():
                 raise
             return after
 

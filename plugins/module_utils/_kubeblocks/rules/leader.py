@@ -42,6 +42,17 @@ class LeaderChoice:
     target: Candidate | None = None  # the member that should lead; None if no member can, or if the leader may stay
     problem: str = ""  # why there is no leader, or why the leader cannot be moved although it should be
 
+    def find_doubt(self) -> str:
+        """Return why this choice does not show that a move has succeeded, or "" if it does.
+
+        A new leader that cannot be asked shows nothing: the others go on naming it for a while after it has died.
+        """
+        if self.problem or not self.leader:
+            return self.problem
+        if self.target:
+            return f"{self.leader} leads"
+        return f"{self.leader} was chosen to lead, but {self.leader.problem}" if self.leader.problem else ""
+
 
 def choose_leader(candidates: Sequence[Candidate], avoided: Collection[str] = (), requested: str = "") -> LeaderChoice:
     """Decide whether the leader of a database must move, and to which member.

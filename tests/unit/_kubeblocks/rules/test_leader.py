@@ -119,3 +119,25 @@ def test_all_small_cases() -> None:
                     assert target == (possible[0] if must_move and possible else None)
                     moved += target is not None
     assert moved > 100
+
+
+@pytest.mark.parametrize(
+    ("candidates", "requested", "doubt"),
+    [
+        (HEALTHY, "etcd-1", ""),
+        (HEALTHY, "etcd-0", "etcd-1 (k8s-2) leads"),
+        (
+            [make_candidate(0), make_candidate(1, leads=True, problem="it does not respond")],
+            "etcd-1",
+            "etcd-1 (k8s-2) was chosen to lead, but it does not respond",
+        ),
+        (
+            [make_candidate(0)],
+            "etcd-0",
+            "it has no leader that works. It may be electing one, or have lost its quorum. Run status",
+        ),
+    ],
+    ids=["moved", "not moved", "unreachable leader", "no leader"],
+)
+def test_only_a_leader_that_responds_shows_a_move(candidates: Sequence[Candidate], requested: str, doubt: str) -> None:
+    assert choose_leader(candidates, requested=requested).find_doubt() == doubt
