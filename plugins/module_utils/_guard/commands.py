@@ -427,17 +427,31 @@ def send(method: str, path: str, seconds: str) -> None:
         sys.stdout.write(f"{response.read().decode(errors='replace')}\n{response.status}")
 
 
+def make_checkpoint(seconds: str) -> None:
+    """Make a checkpoint, and exit with 1 if it has not ended after ``seconds``. PostgreSQL then goes on with it.
+
+    Other errors are ignored: a primary that lets nobody log in must still be able to hand over.
+    """
+    import psycopg2
+
+    with suppress(psycopg2.Error), closing(_connect(int(seconds))) as connection:
+        try:
+            connection.cursor().execute("CHECKPOINT")
+        except psycopg2.extensions.QueryCanceledError:
+            raise SystemExit(1) from None
+
+
 def make_hold_command(*last: str) -> list[str]:
     """Return the words of a psql command that asks the poolers to pause, for a primary that is about to stop.
 
     Nothing is run here. The command notifies the poolers, and waits up to three seconds for the advisory lock that each
-    releases when it has paused. It first ends the sessions of other users with that lock. ``last`` are further SQL
+    releases when it has paused. It ends the sessions of other users with that lock. ``last`` are further SQL
     statements, which run at the end. psql is used because it starts fast.
     """
     statements = (
         f"SET statement_timeout = '{HOLD_SECONDS}s'; SET synchronous_commit = local; SET search_path = pg_catalog",
-        _END_STRANGERS,
         f"SELECT pg_notify('{HOLD_CHANNEL}', '') WHERE NOT pg_is_in_recovery()",
+        _END_STRANGERS,  # after the notification, because it reads shared catalogs, which each user can block
         f"SELECT pg_advisory_lock({HOLD_LOCK})",
         *last,
     )
@@ -500,6 +514,7 @@ COMMANDS: list[Callable[..., None]] = [
     probe,
     run_sql,
     send,
+    make_checkpoint,
     hold,
     try_copy,
     try_patroni,

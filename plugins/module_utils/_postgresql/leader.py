@@ -13,7 +13,7 @@ from .._kube.wait import wait_until
 from .._kubeblocks.leader import LeaderMove
 from .._kubeblocks.rules.leader import MARKED, Candidate, LeaderChoice
 from .._report import format_size
-from .patroni import read_reports, send, tell_guard
+from .patroni import make_checkpoint, read_reports, send, tell_guard
 from .rules.members import Report
 
 _CATCH_UP_SECONDS = 60.0
@@ -47,12 +47,13 @@ class Switchover(LeaderMove):
         return sorted(candidates, key=lambda candidate: candidate.context in self.marked)
 
     def hand_over(self, leader: Candidate, target: Candidate) -> Candidate:
-        """Wait until the target has caught up, let Patroni switch over, and return the new primary.
+        """Make a checkpoint, wait for the target to catch up, let Patroni switch over, and return the new primary.
 
         If both replicas are equally good, Patroni chooses between them, because with a named candidate the other
         members follow two seconds later. Raises ApiError if the switchover does not happen in time, and then tries to
         cancel a request that was sent.
         """
+        make_checkpoint(self.clients[leader.context], self.database.namespace, leader.pod)
         lsn = self._await_position(leader)
         self._await_candidate(leader, target, lsn)
         body = {"leader": leader.pod} | ({} if self._are_replicas_equal(leader, lsn) else {"candidate": target.pod})
@@ -68,7 +69,8 @@ class Switchover(LeaderMove):
 
         ``body`` has the Pod of the ``leader``, and may have that of a ``candidate``. Patroni learns from the
         coordinator that a member has started, which takes a round of its loop. It stops nothing when it refuses for
-        that reason. Raises ApiError if Patroni refuses for another reason, or still refuses after six seconds.
+        that reason. Raises ApiError if Patroni refuses for another reason, or still refuses after six seconds. The
+        switchover may still be in progress when this returns, because Patroni waits only 20 seconds for its result.
         """
         client = self.clients[leader.context]
         deadline = time.monotonic() + _NEWS_SECONDS
@@ -76,6 +78,8 @@ class Switchover(LeaderMove):
             try:
                 return send(client, self.database.namespace, leader.pod, "POST switchover", body)
             except ApiError as problem:
+                if "status unknown" in problem.reason:
+                    return None
                 if "no good candidates" not in problem.reason or time.monotonic() > deadline:
                     raise
             time.sleep(_NEWS_SECONDS / 3)
@@ -152,14 +156,14 @@ class Switchover(LeaderMove):
     def _await_promotion(self, leader: Candidate) -> Candidate | None:
         """Wait up to a minute until no further move of the primary is needed, and return the new primary.
 
-        That is the requested member, or else one outside the avoided clusters. ``leader`` is the former primary, and
-        only gives its context to the ApiError that is raised after the minute.
+        That is the requested member, or else one outside the avoided clusters, and it must respond. ``leader`` is the
+        former primary, and only gives its context to the ApiError that is raised after the minute.
         """
         choices = list[LeaderChoice]()
 
         def find_missing() -> list[str]:
             choices.append(choice := self.choose())
-            return [choice.problem or f"{choice.leader} leads"] if choice.target or choice.problem else []
+            return [doubt] if (doubt := choice.find_doubt()) else []
 
         if missing := wait_until(find_missing, _PROMOTION_SECONDS):
             raise ApiError(leader.context, "move the primary of", self.database.key, missing[0], hint="Run status.")

@@ -36,6 +36,7 @@ from .rules.settings import ARCHIVE_COMMAND, POSTGRESQL, make_guard_request
 
 _READ_SECONDS = 4.0
 _WRITE_SECONDS = 60.0
+_CHECKPOINT_SECONDS = 300
 # A parameter that waits for a restart counts as an error in pg_file_settings. pg_stat_archiver does not count an
 # archive_command that hangs, is killed, or is not found. rules/backups.py checks our own archive_command.
 _SERVER_QUERY = f"""
@@ -177,6 +178,25 @@ def send(client: Client, namespace: str, pod: str, request: str, body: Mapping[s
         target = f"Patroni in Pod {namespace}/{pod}"
         reason = make_line(text) or "it does not respond"
         raise ApiError(client.context, f"send {request} to", target, reason, hint="Check the log of this Pod.")
+
+
+def make_checkpoint(client: Client, namespace: str, pod: str) -> None:
+    """Let a member write its changed pages to disk, before a request to Patroni that stops its PostgreSQL.
+
+    Patroni makes a checkpoint too, but it has no time limit for that, and the stop cannot be cancelled once that
+    checkpoint has begun. After this one, it has little to write. Raises ApiError after five minutes.
+    """
+    command = _make_command(commands.make_checkpoint, str(_CHECKPOINT_SECONDS))
+    if client.execute(namespace, pod, POSTGRESQL, command, _CHECKPOINT_SECONDS + 30)[0]:
+        reason = f"it was interrupted, or has not ended within {_CHECKPOINT_SECONDS} s"
+        hint = "Nothing was stopped. Check the disk of this member, and run again."
+        raise ApiError(client.context, "make a checkpoint in", f"Pod {namespace}/{pod}", reason, hint=hint)
+
+
+def restart(client: Client, namespace: str, pod: str) -> None:
+    """Make a checkpoint in a member, and let its Patroni restart PostgreSQL in the same Pod. Raises ApiError."""
+    make_checkpoint(client, namespace, pod)
+    send(client, namespace, pod, "POST restart", {})
 
 
 def tell_guard(client: Client, namespace: str, pod: str, path: str) -> None:

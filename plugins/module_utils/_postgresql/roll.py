@@ -25,7 +25,7 @@ from .._module import Module
 from .._spec.postgresql import PostgresqlSpec
 from .leader import Switchover
 from .members import read_members
-from .patroni import change_volume, dismiss, release, send
+from .patroni import change_volume, dismiss, release, restart, send
 from .rules.changes import (
     Members,
     ObservedMember,
@@ -228,7 +228,7 @@ class MemberRoll(Roll):
             self.lock()
             self.module.display(f"{self.database.key}: restart {pod}: its volume has room again")
             change_volume(self.get_client(pod), namespace, pod, "renew-reserve")
-            send(self.get_client(pod), namespace, pod, "POST restart", {})
+            restart(self.get_client(pod), namespace, pod)
             self.run()
         return pods
 
@@ -366,7 +366,7 @@ class SetupRoll(MemberRoll):
             super().move_leader(member)
             return
         self.module.display(f"{self.database.key}: restart the primary {self.describe(member)}")
-        send(self.get_client(member.pod), self.database.namespace, member.pod, "POST restart", {})
+        restart(self.get_client(member.pod), self.database.namespace, member.pod)
         self.replaced.append(member.pod)
 
     def require_parameters(self) -> None:

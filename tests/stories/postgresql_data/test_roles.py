@@ -1,6 +1,8 @@
 """Check what happens when people change roles or take locks in the database, without Patroni knowing of it."""
 
+import os
 import re
+import signal
 import time
 
 import pytest
@@ -17,10 +19,12 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresq
 )
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.accounts import parse_roles
 from helpers.local_changes import apply_parameters, repair
-from helpers.local_faults import cut_off_primary, restart
+from helpers.local_faults import cut_off_primary, find_children, restart
 from helpers.local_postgresql import LocalCluster, LocalPostgreSQL
 from helpers.waiting import wait_until
 from helpers.written_rows import NAMESPACE, POOL, count_failures
+
+COUNT_LOCKS = "SELECT count(*) FROM pg_locks WHERE locktype = 'advisory'"
 
 
 def read_advice(database: LocalPostgreSQL, primary: LocalCluster) -> list[str]:
@@ -86,6 +90,45 @@ def test_user_cannot_keep_the_lock_of_the_poolers(database: LocalPostgreSQL, fun
     wait_until(lambda: primary.query(locks), "its lock")
     primary.execute(NAMESPACE, primary.member.name, "postgresql", make_hold_command(), 60)
     wait_until(lambda: not primary.query(locks), "the end of its session")
+
+
+def have_poolers_paused(database: LocalPostgreSQL, since: float) -> bool:
+    """Return whether each pooler has paused after this time, in seconds since the epoch."""
+    return all("PAUSE command" in "".join(read_pooler_log(each, since)) for each in database.clusters)
+
+
+def test_poolers_pause_although_they_wait_for_the_lock_of_a_user(database: LocalPostgreSQL) -> None:
+    primary = database.await_healthy()[0]
+    database.await_writes()
+    wait_until(lambda: primary.query(f"{COUNT_LOCKS} AND granted") == "3", "the locks of the poolers")
+    statement = f"SELECT pg_advisory_lock({HOLD_LOCK}), pg_sleep(300)"
+    primary.run("sh", "-c", f"psql -U rewinder postgres -c '{statement}' >/dev/null 2>&1 &")
+    wait_until(lambda: primary.query(f"{COUNT_LOCKS} AND NOT granted") == "1", "the user's request for the lock")
+    primary.query("SELECT pg_terminate_backend(pid) FROM pg_locks WHERE locktype = 'advisory' AND granted")
+    wait_until(lambda: primary.query(f"{COUNT_LOCKS} AND NOT granted") == "3", "the new sessions of the poolers")
+    since = time.time()
+    primary.execute(NAMESPACE, primary.member.name, "postgresql", make_hold_command(), 60)
+    wait_until(lambda: have_poolers_paused(database, since), "the pause")
+    database.await_writes()
+
+
+def test_poolers_pause_although_the_catalog_of_roles_is_blocked(database: LocalPostgreSQL) -> None:
+    """Block pg_authid just after the request for the pause has logged in, as each user can for some seconds.
+
+    A superuser's session stands in for those of that user, because the guard does not end it in the middle of the test.
+    """
+    primary = database.await_healthy()[0]
+    database.await_writes()
+    wait_until(lambda: primary.query(f"{COUNT_LOCKS} AND granted") == "3", "the locks of the poolers")
+    block = r"\! psql -c 'DO $$BEGIN LOCK pg_authid; PERFORM pg_sleep(300); END$$' >/dev/null 2>&1 & sleep 2"
+    _timeout, _seconds, psql, *arguments = make_hold_command()
+    since = time.time()
+    primary.execute(NAMESPACE, primary.member.name, "postgresql", [psql, f"--command={block}", *arguments], 60)
+    (blocker,) = find_children(primary.member, "[local] DO")
+    has_paused = have_poolers_paused(database, since)
+    os.kill(blocker, signal.SIGTERM)
+    assert has_paused
+    database.await_writes()
 
 
 def read_pooler_log(cluster: LocalCluster, since: float) -> list[str]:

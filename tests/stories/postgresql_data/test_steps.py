@@ -4,6 +4,7 @@ import re
 import shutil
 import subprocess
 from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor, wait
 from contextlib import ExitStack, contextmanager
 from typing import Any
 
@@ -11,7 +12,7 @@ import pytest
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._guard.places import FILES, GUARD_PORT, PORT
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ApiError
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql import leader
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql import leader, patroni
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.addresses import find_closed_addresses
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.leader import Switchover
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.members import (
@@ -26,6 +27,8 @@ from helpers.last_member import go_on_alone, read_offer
 from helpers.local_faults import dropped, empty_volume, frozen, frozen_child, lagging, restart, stopped, wipe_disk
 from helpers.local_postgresql import LocalCluster, LocalPostgreSQL
 from helpers.waiting import TIMEOUT, wait_for, wait_until
+
+FIND_CHECKPOINT = "SELECT pid FROM pg_stat_activity WHERE query = 'CHECKPOINT' AND state = 'active'"
 
 
 def switch_over(database: LocalPostgreSQL, target: LocalCluster) -> None:
@@ -114,6 +117,58 @@ def test_switchover_while_the_other_replica_is_down(database: LocalPostgreSQL) -
     with stopped(down.member):
         switch_over(database, new)
         database.await_writes(old, new)
+    database.check_rows()
+
+
+@pytest.mark.parametrize("is_patronis", [False, True], ids=["before the request", "that of Patroni"])
+def test_switchover_waits_for_a_slow_checkpoint(
+    database: LocalPostgreSQL, monkeypatch: pytest.MonkeyPatch, is_patronis: bool
+) -> None:
+    """Check a checkpoint that lasts longer than the 20 seconds for which Patroni waits for a switchover."""
+    primary, _other, target = database.await_healthy()
+    count_requests = primary.watch_log("received switchover request")
+    if is_patronis:
+        monkeypatch.setattr(leader, "make_checkpoint", lambda *_arguments: None)
+    with ThreadPoolExecutor(1) as pool:
+        with frozen_child(primary.member, ": checkpointer"):
+            switchover = pool.submit(switch_over, database, target)
+            wait_until(lambda: primary.query(FIND_CHECKPOINT), "the start of the checkpoint")
+            assert not wait([switchover], 30).done, switchover.exception()
+            assert count_requests() == is_patronis
+            database.await_writes()
+        switchover.result()
+    assert database.await_healthy()[0] is target
+    database.check_rows()
+
+
+def test_switchover_stops_nothing_if_the_checkpoint_does_not_end(
+    database: LocalPostgreSQL, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    primary, target, _other = database.await_healthy()
+    count_requests = primary.watch_log("received switchover request")
+    monkeypatch.setattr(patroni, "_CHECKPOINT_SECONDS", 3)
+    with frozen_child(primary.member, ": checkpointer"), pytest.raises(ApiError, match="Nothing was stopped"):
+        switch_over(database, target)
+    assert not count_requests()
+    assert database.await_healthy()[0] is primary
+
+
+def test_switchover_fails_if_the_target_dies_with_the_leader_key(
+    database: LocalPostgreSQL, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """Check that the run does not believe the other members, which name the dead member as the leader for a while."""
+    primary, target, other = database.await_healthy()
+    monkeypatch.setattr(leader, "_PROMOTION_SECONDS", 10.0)
+    with ExitStack() as stack:
+
+        def send_and_kill(*arguments: Any) -> None:
+            patroni.send(*arguments)  # returns when the target has the leader key
+            stack.enter_context(stopped(target.member))
+
+        monkeypatch.setattr(leader, "send", send_and_kill)
+        with pytest.raises(ApiError, match=r"does not respond|no leader"):
+            switch_over(database, target)
+        database.await_writes(primary, other)
     database.check_rows()
 
 

@@ -43,7 +43,8 @@ from .cancel_relays import MOST_REQUESTS, Relays, get_folder
 _PAUSE_SECONDS = 10.0  # at most until the primary stops, and again until there is a new one
 _LEAVE_SECONDS = 3.0  # in which the Service stops sending clients to a Pod that is being deleted
 _MAX_PEER_ID = 16383
-_IS_SUPERUSER = "SELECT FROM pg_stat_activity WHERE pid = ANY (%s) AND usename = 'postgres'"
+# The user postgres has the ID 10. The view with the names reads shared catalogs, which each user can block.
+_IS_SUPERUSER = "SELECT FROM pg_stat_get_activity(NULL) WHERE pid = ANY (%s) AND usesysid = 10"
 
 
 def _try_connection(password: str) -> Any:
@@ -77,7 +78,9 @@ def _await_request(connection: Any) -> None:
     Raises an error of psycopg2 if the connection ends.
     """
     cursor = connection.cursor()
-    cursor.execute(f"LISTEN {HOLD_CHANNEL}; SELECT pg_advisory_lock_shared({HOLD_LOCK})")
+    # LISTEN takes effect when its transaction ends, and another user can make the wait for the lock last.
+    cursor.execute(f"LISTEN {HOLD_CHANNEL}")
+    cursor.execute(f"SELECT pg_advisory_lock_shared({HOLD_LOCK})")
     while True:
         if not connection.notifies:
             select.select([connection], [], [])
