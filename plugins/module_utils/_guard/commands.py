@@ -427,20 +427,6 @@ def send(method: str, path: str, seconds: str) -> None:
         sys.stdout.write(f"{response.read().decode(errors='replace')}\n{response.status}")
 
 
-def make_checkpoint(seconds: str) -> None:
-    """Make a checkpoint, and exit with 1 if it has not ended after ``seconds``. PostgreSQL then goes on with it.
-
-    Other errors are ignored: a primary that lets nobody log in must still be able to hand over.
-    """
-    import psycopg2
-
-    with suppress(psycopg2.Error), closing(_connect(int(seconds))) as connection:
-        try:
-            connection.cursor().execute("CHECKPOINT")
-        except psycopg2.extensions.QueryCanceledError:
-            raise SystemExit(1) from None
-
-
 def make_hold_command(*last: str) -> list[str]:
     """Return the words of a psql command that asks the poolers to pause, for a primary that is about to stop.
 
@@ -514,7 +500,6 @@ COMMANDS: list[Callable[..., None]] = [
     probe,
     run_sql,
     send,
-    make_checkpoint,
     hold,
     try_copy,
     try_patroni,

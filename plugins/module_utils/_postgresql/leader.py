@@ -46,14 +46,26 @@ class Switchover(LeaderMove):
             )
         return sorted(candidates, key=lambda candidate: candidate.context in self.marked)
 
+    def apply(self, choice: LeaderChoice) -> LeaderChoice:
+        """Make a checkpoint in the primary, move the primary, and return a choice with the primary after that.
+
+        A checkpoint can take minutes, in which another member may take over. So the choice is made again after it. If
+        that finds no working primary or target, the handover waits for those of the first choice. Raises ApiError.
+        """
+        if choice.leader and choice.target:
+            make_checkpoint(self.clients[choice.leader.context], self.database.namespace, choice.leader.pod)
+            latest = self.choose()
+            if latest.target or not latest.find_doubt():
+                choice = latest
+        return super().apply(choice)
+
     def hand_over(self, leader: Candidate, target: Candidate) -> Candidate:
-        """Make a checkpoint, wait for the target to catch up, let Patroni switch over, and return the new primary.
+        """Wait until the target has caught up, let Patroni switch over, and return the new primary.
 
         If both replicas are equally good, Patroni chooses between them, because with a named candidate the other
         members follow two seconds later. Raises ApiError if the switchover does not happen in time, and then tries to
         cancel a request that was sent.
         """
-        make_checkpoint(self.clients[leader.context], self.database.namespace, leader.pod)
         lsn = self._await_position(leader)
         self._await_candidate(leader, target, lsn)
         body = {"leader": leader.pod} | ({} if self._are_replicas_equal(leader, lsn) else {"candidate": target.pod})

@@ -37,6 +37,7 @@ from .rules.settings import ARCHIVE_COMMAND, POSTGRESQL, make_guard_request
 _READ_SECONDS = 4.0
 _WRITE_SECONDS = 60.0
 _CHECKPOINT_SECONDS = 300
+_TIMED_OUT = 124  # the exit code of the program timeout
 # A parameter that waits for a restart counts as an error in pg_file_settings. pg_stat_archiver does not count an
 # archive_command that hangs, is killed, or is not found. rules/backups.py checks our own archive_command.
 _SERVER_QUERY = f"""
@@ -181,22 +182,19 @@ def send(client: Client, namespace: str, pod: str, request: str, body: Mapping[s
 
 
 def make_checkpoint(client: Client, namespace: str, pod: str) -> None:
-    """Let a member write its changed pages to disk, before a request to Patroni that stops its PostgreSQL.
+    """Let a primary write its changed pages to disk, before a request to Patroni that stops this primary.
 
     Patroni makes a checkpoint too, but it has no time limit for that, and the stop cannot be cancelled once that
-    checkpoint has begun. After this one, it has little to write. Raises ApiError after five minutes.
+    checkpoint has begun. After this one, it has little to write. Raises ApiError after five minutes, or if the Pod
+    cannot be reached. A checkpoint that fails is no error: a primary that lets nobody log in must still hand over.
     """
-    command = _make_command(commands.make_checkpoint, str(_CHECKPOINT_SECONDS))
-    if client.execute(namespace, pod, POSTGRESQL, command, _CHECKPOINT_SECONDS + 30)[0]:
-        reason = f"it was interrupted, or has not ended within {_CHECKPOINT_SECONDS} s"
+    # In a roll, the primary still has the programs of the previous version. psql is in each Pod.
+    psql = ["psql", "-Xq", "connect_timeout=5", "--command=SET statement_timeout = 0", "--command=CHECKPOINT"]
+    command = ["timeout", str(_CHECKPOINT_SECONDS), *psql]
+    if client.execute(namespace, pod, POSTGRESQL, command, _CHECKPOINT_SECONDS + 30)[0] == _TIMED_OUT:
+        reason = f"it has not ended within {_CHECKPOINT_SECONDS} s"
         hint = "Nothing was stopped. Check the disk of this member, and run again."
         raise ApiError(client.context, "make a checkpoint in", f"Pod {namespace}/{pod}", reason, hint=hint)
-
-
-def restart(client: Client, namespace: str, pod: str) -> None:
-    """Make a checkpoint in a member, and let its Patroni restart PostgreSQL in the same Pod. Raises ApiError."""
-    make_checkpoint(client, namespace, pod)
-    send(client, namespace, pod, "POST restart", {})
 
 
 def tell_guard(client: Client, namespace: str, pod: str, path: str) -> None:

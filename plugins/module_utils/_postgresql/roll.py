@@ -25,7 +25,7 @@ from .._module import Module
 from .._spec.postgresql import PostgresqlSpec
 from .leader import Switchover
 from .members import read_members
-from .patroni import change_volume, dismiss, release, restart, send
+from .patroni import change_volume, dismiss, make_checkpoint, release, send
 from .rules.changes import (
     Members,
     ObservedMember,
@@ -228,7 +228,7 @@ class MemberRoll(Roll):
             self.lock()
             self.module.display(f"{self.database.key}: restart {pod}: its volume has room again")
             change_volume(self.get_client(pod), namespace, pod, "renew-reserve")
-            restart(self.get_client(pod), namespace, pod)
+            send(self.get_client(pod), namespace, pod, "POST restart", {})
             self.run()
         return pods
 
@@ -366,7 +366,8 @@ class SetupRoll(MemberRoll):
             super().move_leader(member)
             return
         self.module.display(f"{self.database.key}: restart the primary {self.describe(member)}")
-        restart(self.get_client(member.pod), self.database.namespace, member.pod)
+        make_checkpoint(self.get_client(member.pod), self.database.namespace, member.pod)
+        send(self.get_client(member.pod), self.database.namespace, member.pod, "POST restart", {})
         self.replaced.append(member.pod)
 
     def require_parameters(self) -> None:

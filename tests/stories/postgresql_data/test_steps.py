@@ -24,7 +24,17 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresq
     find_member_warnings,
 )
 from helpers.last_member import go_on_alone, read_offer
-from helpers.local_faults import dropped, empty_volume, frozen, frozen_child, lagging, restart, stopped, wipe_disk
+from helpers.local_faults import (
+    dropped,
+    empty_volume,
+    frozen,
+    frozen_child,
+    lagging,
+    request_switchover,
+    restart,
+    stopped,
+    wipe_disk,
+)
 from helpers.local_postgresql import LocalCluster, LocalPostgreSQL
 from helpers.waiting import TIMEOUT, wait_for, wait_until
 
@@ -139,6 +149,38 @@ def test_switchover_waits_for_a_slow_checkpoint(
         switchover.result()
     assert database.await_healthy()[0] is target
     database.check_rows()
+
+
+def test_switchover_reaches_its_target_if_the_primary_changes_during_the_checkpoint(
+    database: LocalPostgreSQL, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    primary, target, other = database.await_healthy()
+
+    def change_the_primary(*_arguments: Any) -> None:
+        request_switchover(primary, other)
+        wait_until(other.is_primary, "the other primary")
+        database.await_healthy()
+
+    monkeypatch.setattr(leader, "make_checkpoint", change_the_primary)
+    switch_over(database, target)
+    assert database.await_healthy()[0] is target
+    database.check_rows()
+
+
+def test_switchover_goes_on_if_the_checkpoint_fails(database: LocalPostgreSQL, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Check that only a checkpoint that does not end is a reason to refuse. This one cannot log in."""
+    primary, target, _other = database.await_healthy()
+    count_refusals = primary.watch_log('database "missing" does not exist')
+    execute = primary.execute
+
+    def spoil(namespace: str, pod: str, container: str, command: list[str], *more: Any) -> tuple[int, str]:
+        return execute(
+            namespace, pod, container, [each.replace("connect_timeout=5", "missing") for each in command], *more
+        )
+
+    monkeypatch.setattr(primary, "execute", spoil)
+    switch_over(database, target)
+    assert count_refusals() == 1
 
 
 def test_switchover_stops_nothing_if_the_checkpoint_does_not_end(
