@@ -37,7 +37,7 @@ from .rules.settings import ARCHIVE_COMMAND, POSTGRESQL, make_guard_request
 _READ_SECONDS = 4.0
 _WRITE_SECONDS = 60.0
 _CHECKPOINT_SECONDS = 300
-_TIMED_OUT = 124  # the exit code of the program timeout
+_QUERY_CANCELED = "57014"  # the SQLSTATE after statement_timeout
 # A parameter that waits for a restart counts as an error in pg_file_settings. pg_stat_archiver does not count an
 # archive_command that hangs, is killed, or is not found. rules/backups.py checks our own archive_command.
 _SERVER_QUERY = f"""
@@ -189,9 +189,9 @@ def make_checkpoint(client: Client, namespace: str, pod: str) -> None:
     cannot be reached. A checkpoint that fails is no error: a primary that lets nobody log in must still hand over.
     """
     # In a roll, the primary still has the programs of the previous version. psql is in each Pod.
-    psql = ["psql", "-Xq", "connect_timeout=5", "--command=SET statement_timeout = 0", "--command=CHECKPOINT"]
-    command = ["timeout", str(_CHECKPOINT_SECONDS), *psql]
-    if client.execute(namespace, pod, POSTGRESQL, command, _CHECKPOINT_SECONDS + 30)[0] == _TIMED_OUT:
+    statements = [f"--command=SET statement_timeout = '{_CHECKPOINT_SECONDS}s'", "--command=CHECKPOINT"]
+    command = ["psql", "-Xq", "--set=VERBOSITY=sqlstate", *statements, "connect_timeout=5"]
+    if _QUERY_CANCELED in client.execute(namespace, pod, POSTGRESQL, command, _CHECKPOINT_SECONDS + 30)[1].split():
         reason = f"it has not ended within {_CHECKPOINT_SECONDS} s"
         hint = "Nothing was stopped. Check the disk of this member, and run again."
         raise ApiError(client.context, "make a checkpoint in", f"Pod {namespace}/{pod}", reason, hint=hint)

@@ -171,14 +171,14 @@ def test_switchover_goes_on_if_the_checkpoint_fails(database: LocalPostgreSQL, m
     """Check that only a checkpoint that does not end is a reason to refuse. This one cannot log in."""
     primary, target, _other = database.await_healthy()
     count_refusals = primary.watch_log('database "missing" does not exist')
-    execute = primary.execute
+    execute = primary.member.execute
 
     def spoil(namespace: str, pod: str, container: str, command: list[str], *more: Any) -> tuple[int, str]:
         return execute(
             namespace, pod, container, [each.replace("connect_timeout=5", "missing") for each in command], *more
         )
 
-    monkeypatch.setattr(primary, "execute", spoil)
+    monkeypatch.setattr(primary.member, "execute", spoil)
     switch_over(database, target)
     assert count_refusals() == 1
 
