@@ -78,7 +78,7 @@ releases:
         - "``uninstall`` also protects databases that only the data planes know. A new control plane only believes
           copies in ``kubeblocks_database_namespaces``."
         - "``status`` says what is wrong and what to do, ``endpoints`` shows the addresses, and ``switchover`` moves a
-          primary or a leader."
+          primary or a leader. A primary makes a checkpoint first, for which the playbook waits up to five minutes."
         - With ``metrics_enabled``, Prometheus gets the metrics of PostgreSQL, Patroni, etcd, HAProxy and the backups,
           and fifteen alerts. ``status`` also writes a page with a map of the clusters (``report_html``), and JSON
           (``report_json``).

@@ -270,6 +270,10 @@ class LocalCluster:
         """Return all that the guard, Patroni and PostgreSQL of the member have logged, also before restarts."""
         return self.member.containers[POSTGRESQL].log.read_text(errors="replace")
 
+    def count_pauses(self) -> int:
+        """Return how often the pooler in this cluster has paused so far."""
+        return self.proxy.containers["pgbouncer"].log.read_text().count("PAUSE command issued")
+
     def watch_log(self, text: str) -> Callable[[], int]:
         """Return a function that counts how often this member has logged this text since now."""
         begin = len(self.read_log())

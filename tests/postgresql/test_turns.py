@@ -50,11 +50,6 @@ def evict(cluster: LocalCluster) -> tuple[float, float]:
     return began, ended
 
 
-def count_pauses(cluster: LocalCluster) -> int:
-    """Return how often the pooler in this cluster has paused so far."""
-    return cluster.proxy.containers["pgbouncer"].log.read_text().count("PAUSE command issued")
-
-
 def is_in_failsafe_mode(cluster: LocalCluster) -> bool:
     """Return whether the Patroni of this member reports its failsafe mode, in which a replica takes no leader key."""
     return "failsafe_mode_is_active" in cluster.run("curl", "-sSk", f"https://127.0.0.1:{API_PORT}/patroni")
@@ -109,7 +104,7 @@ def test_primary_stays_while_a_replica_does_not_replay(database: LocalPostgreSQL
 def test_primary_stays_while_its_drain_could_cost_etcd_the_quorum(database: LocalPostgreSQL) -> None:
     """Check a drain that begins before the etcd member of the cluster that was drained before it has returned."""
     primary, drained_before, other = database.await_healthy()
-    since, pauses = time.time(), count_pauses(other)
+    since, pauses = time.time(), other.count_pauses()
     count_hooks, count_attempts = primary.watch_log("is asked to stop"), primary.watch_log("handing over")
     with ThreadPoolExecutor(1) as pool:
         with frozen(drained_before.etcd, "etcd"):
@@ -125,7 +120,7 @@ def test_primary_stays_while_its_drain_could_cost_etcd_the_quorum(database: Loca
         assert not is_in_failsafe_mode(other) and not is_in_failsafe_mode(drained_before)
         eviction.result()
     assert database.await_healthy()[0] is not primary
-    assert count_pauses(other) == pauses + 1
+    assert other.count_pauses() == pauses + 1
     assert count_failures(database.read_rows(), since, POOL) == 0
     database.check_rows()
 
@@ -168,7 +163,7 @@ def test_poolers_do_not_pause_for_a_switchover_that_patroni_refuses(database: Lo
     primary, *replicas = database.await_healthy()
     name, since = primary.member.name, time.time()
     count_requests = primary.watch_log("received switchover request")
-    pauses = count_pauses(primary)
+    pauses = primary.count_pauses()
     with dropped([primary.member], [each.member for each in replicas], API_PORT):
         if asker == "the hook":
             wait_until(lambda: run_hook(primary, 2) and count_requests(), "an attempt to hand over")
@@ -177,7 +172,7 @@ def test_poolers_do_not_pause_for_a_switchover_that_patroni_refuses(database: Lo
             with pytest.raises(ApiError, match="no good candidates"):
                 send(client, NAMESPACE, name, "POST switchover", {"leader": name})
         database.await_writes(timeout=4)
-    assert count_pauses(primary) == pauses
+    assert primary.count_pauses() == pauses
     primary.run("rm", "-f", str(LEAVING))
     assert database.await_healthy()[0] is primary
     assert count_failures(database.read_rows(), since, POOL) == 0

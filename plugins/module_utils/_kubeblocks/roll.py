@@ -90,7 +90,7 @@ class Roll(ABC):
         ``is_new`` is false.
         """
         counts = Counter[str]()
-        while (step := self._await_step()).member:
+        while (step := self.await_step()).member:
             member = step.member
             counts[member.pod] += 1
             if step.kind == Action.REFUSE or counts[member.pod] > _MOST_STEPS:
@@ -99,7 +99,7 @@ class Roll(ABC):
             self.lock()
             (self.move_leader if step.kind == Action.MOVE_LEADER else self.replace)(member)
 
-    def _await_step(self) -> Step:
+    def await_step(self) -> Step:
         """Observe the database until the next step is not to wait, and return that step or raise ModuleError.
 
         The step is to replace a Pod, to move the leader, to refuse, or that the roll is done. The error is raised after

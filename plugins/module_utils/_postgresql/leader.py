@@ -49,15 +49,29 @@ class Switchover(LeaderMove):
     def apply(self, choice: LeaderChoice) -> LeaderChoice:
         """Make a checkpoint in the primary, move the primary, and return a choice with the primary after that.
 
-        A checkpoint can take minutes, in which another member may take over. So the choice is made again after it. If
-        that finds no working primary or target, the handover waits for those of the first choice. Raises ApiError.
+        A checkpoint can take minutes, in which another member may take over. So the choice is made again after it.
+        Raises ApiError.
         """
         if choice.leader and choice.target:
             make_checkpoint(self.clients[choice.leader.context], self.database.namespace, choice.leader.pod)
-            latest = self.choose()
-            if latest.target or not latest.find_doubt():
-                choice = latest
+            choice = self._choose_again(choice.leader)
         return super().apply(choice)
+
+    def _choose_again(self, leader: Candidate) -> LeaderChoice:
+        """Wait up to a minute until a move is possible or is no longer needed, and return that choice.
+
+        The members may be in the middle of an election. ``leader`` is the primary of the earlier choice, and only gives
+        its context to the ApiError that is raised after the minute.
+        """
+        choices = list[LeaderChoice]()
+
+        def find_missing() -> list[str]:
+            choices.append(choice := self.choose())
+            doubt = "" if choice.target else choice.find_doubt()
+            return [doubt] if doubt else []
+
+        self._await_or_refuse(leader, find_missing)
+        return choices[-1]
 
     def hand_over(self, leader: Candidate, target: Candidate) -> Candidate:
         """Wait until the target has caught up, let Patroni switch over, and return the new primary.

@@ -19,7 +19,7 @@ from .._kube.wait import wait_until
 from .._kubeblocks.roll import Roll, get_pod_path
 from .._kubeblocks.rules.cluster_object import parse_database
 from .._kubeblocks.rules.members import has_finalizer
-from .._kubeblocks.rules.roll import RollMember, RollView
+from .._kubeblocks.rules.roll import Action, RollMember, RollView, Step
 from .._kubeblocks.volumes import Volumes, get_owner_path, is_smaller, remove_finalizer
 from .._module import Module
 from .._spec.postgresql import PostgresqlSpec
@@ -359,14 +359,17 @@ class SetupRoll(MemberRoll):
         """Move the primary away from this member, or restart it in place if a limit is being lowered.
 
         A lower limit, such as ``max_connections``, can only begin on the primary. As a standby, the member would have
-        to keep the higher one.
+        to keep the higher one. A checkpoint precedes the restart and can take minutes. If a member fails or takes over
+        in that time, the restart waits until the database is healthy, or is left to a later step of the roll.
         """
         primary = self.members.by_pod[member.pod]
         if not primary.compare(self.setup).lowered:
             super().move_leader(member)
             return
-        self.module.display(f"{self.database.key}: restart the primary {self.describe(member)}")
         make_checkpoint(self.get_client(member.pod), self.database.namespace, member.pod)
+        if self.await_step() != Step(Action.MOVE_LEADER, member):
+            return
+        self.module.display(f"{self.database.key}: restart the primary {self.describe(member)}")
         send(self.get_client(member.pod), self.database.namespace, member.pod, "POST restart", {})
         self.replaced.append(member.pod)
 

@@ -2,18 +2,23 @@
 
 import time
 from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor, wait
+from contextlib import ExitStack
+from threading import Event
 from typing import Any
 
 import pytest
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._guard.places import CA
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ModuleError
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql import roll
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.members import read_members
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.checks import check_in_use
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.status import (
     find_member_warnings,
 )
 from helpers.local_changes import apply_parameters, try_parameters
+from helpers.local_faults import stopped
 from helpers.local_postgresql import LocalPostgreSQL
 from helpers.waiting import wait_for, wait_until
 from helpers.written_rows import POOL, count_failures
@@ -94,6 +99,31 @@ def test_limit_is_raised_on_the_replicas_first_and_lowered_on_the_primary(tuned:
     assert apply_parameters(tuned, {}) == [primary, *replicas]
     assert show(tuned, "max_connections") == {"200"}
     assert not any(count() for count in refusals)
+
+
+def test_primary_is_not_restarted_while_a_replica_that_failed_during_the_checkpoint_is_down(
+    database: LocalPostgreSQL, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    apply_parameters(database, {})
+    primary, replica, _other = database.await_healthy()
+    started = primary.query("SELECT pg_postmaster_start_time()")
+    has_failed = Event()
+    with ThreadPoolExecutor(1) as pool:
+        with ExitStack() as stack:
+
+            def stop_the_replica(*_arguments: Any) -> None:
+                if not has_failed.is_set():
+                    stack.enter_context(stopped(replica.member))
+                    has_failed.set()
+
+            monkeypatch.setattr(roll, "make_checkpoint", stop_the_replica)
+            change = pool.submit(apply_parameters, database, {"max_connections": 100})
+            wait_until(has_failed.is_set, "the checkpoint")
+            assert not wait([change], 15).done, change.exception()
+            assert primary.query("SELECT pg_postmaster_start_time()") == started
+        change.result()
+    assert show(database, "max_connections") == {"100"}
+    database.check_rows()
 
 
 def test_one_limit_is_raised_and_another_lowered(tuned: LocalPostgreSQL) -> None:

@@ -4,6 +4,7 @@ import os
 import re
 import signal
 import time
+from collections.abc import Callable
 
 import pytest
 
@@ -92,9 +93,10 @@ def test_user_cannot_keep_the_lock_of_the_poolers(database: LocalPostgreSQL, fun
     wait_until(lambda: not primary.query(locks), "the end of its session")
 
 
-def have_poolers_paused(database: LocalPostgreSQL, since: float) -> bool:
-    """Return whether each pooler has paused after this time, in seconds since the epoch."""
-    return all("PAUSE command" in "".join(read_pooler_log(each, since)) for each in database.clusters)
+def watch_pauses(database: LocalPostgreSQL) -> Callable[[], bool]:
+    """Return a function that tells whether each pooler has paused since this call."""
+    counts = [(cluster, cluster.count_pauses()) for cluster in database.clusters]
+    return lambda: all(cluster.count_pauses() > before for cluster, before in counts)
 
 
 def test_poolers_pause_although_they_wait_for_the_lock_of_a_user(database: LocalPostgreSQL) -> None:
@@ -106,9 +108,9 @@ def test_poolers_pause_although_they_wait_for_the_lock_of_a_user(database: Local
     wait_until(lambda: primary.query(f"{COUNT_LOCKS} AND NOT granted") == "1", "the user's request for the lock")
     primary.query("SELECT pg_terminate_backend(pid) FROM pg_locks WHERE locktype = 'advisory' AND granted")
     wait_until(lambda: primary.query(f"{COUNT_LOCKS} AND NOT granted") == "3", "the new sessions of the poolers")
-    since = time.time()
+    have_poolers_paused = watch_pauses(database)
     primary.execute(NAMESPACE, primary.member.name, "postgresql", make_hold_command(), 60)
-    wait_until(lambda: have_poolers_paused(database, since), "the pause")
+    wait_until(have_poolers_paused, "the pause")
     database.await_writes()
 
 
@@ -122,10 +124,10 @@ def test_poolers_pause_although_the_catalog_of_roles_is_blocked(database: LocalP
     wait_until(lambda: primary.query(f"{COUNT_LOCKS} AND granted") == "3", "the locks of the poolers")
     block = r"\! psql -c 'DO $$BEGIN LOCK pg_authid; PERFORM pg_sleep(300); END$$' >/dev/null 2>&1 & sleep 2"
     _timeout, _seconds, psql, *arguments = make_hold_command()
-    since = time.time()
+    have_poolers_paused = watch_pauses(database)
     primary.execute(NAMESPACE, primary.member.name, "postgresql", [psql, f"--command={block}", *arguments], 60)
     (blocker,) = find_children(primary.member, "[local] DO")
-    has_paused = have_poolers_paused(database, since)
+    has_paused = have_poolers_paused()
     os.kill(blocker, signal.SIGTERM)
     assert has_paused
     database.await_writes()

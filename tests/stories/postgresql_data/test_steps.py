@@ -167,6 +167,19 @@ def test_switchover_reaches_its_target_if_the_primary_changes_during_the_checkpo
     database.check_rows()
 
 
+def test_switchover_reaches_its_target_if_the_primary_dies_during_the_checkpoint(
+    database: LocalPostgreSQL, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """Check a second choice that is made before the election has ended, whichever replica wins that election."""
+    primary, target, other = database.await_healthy()
+    with ExitStack() as stack:
+        monkeypatch.setattr(leader, "make_checkpoint", lambda *_arguments: stack.enter_context(stopped(primary.member)))
+        switch_over(database, target)
+        database.await_writes(target, other)
+    assert database.await_healthy()[0] is target
+    database.check_rows()
+
+
 def test_switchover_goes_on_if_the_checkpoint_fails(database: LocalPostgreSQL, monkeypatch: pytest.MonkeyPatch) -> None:
     """Check that only a checkpoint that does not end is a reason to refuse. This one cannot log in."""
     primary, target, _other = database.await_healthy()

@@ -51,7 +51,7 @@ class LeaderChoice:
             return self.problem
         if self.target:
             return f"{self.leader} leads"
-        return f"{self.leader} was chosen to lead, but {self.leader.problem}" if self.leader.problem else ""
+        return f"the others name {self.leader} as the leader, but {self.leader.problem}" if self.leader.problem else ""
 
 
 def choose_leader(candidates: Sequence[Candidate], avoided: Collection[str] = (), requested: str = "") -> LeaderChoice:

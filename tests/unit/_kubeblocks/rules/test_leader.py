@@ -129,7 +129,7 @@ def test_all_small_cases() -> None:
         (
             [make_candidate(0), make_candidate(1, leads=True, problem="it does not respond")],
             "etcd-1",
-            "etcd-1 (k8s-2) was chosen to lead, but it does not respond",
+            "the others name etcd-1 (k8s-2) as the leader, but it does not respond",
         ),
         (
             [make_candidate(0)],
