@@ -19,6 +19,7 @@ from .rules.members import Report
 _CATCH_UP_SECONDS = 60.0
 _PROMOTION_SECONDS = 60.0
 _NEWS_SECONDS = 6.0
+_MOST_CHECKPOINTS = 3
 
 
 @dataclass
@@ -49,13 +50,33 @@ class Switchover(LeaderMove):
     def apply(self, choice: LeaderChoice) -> LeaderChoice:
         """Make a checkpoint in the primary, move the primary, and return a choice with the primary after that.
 
-        A checkpoint can take minutes, in which another member may take over. So the choice is made again after it.
-        Raises ApiError.
+        A checkpoint can take minutes, in which another member may take over. So the choice is made again after it, and
+        a new primary that must hand over makes a checkpoint too. Raises ApiError, also after three such changes.
         """
-        if choice.leader and choice.target:
-            make_checkpoint(self.clients[choice.leader.context], self.database.namespace, choice.leader.pod)
-            choice = self._choose_again(choice.leader)
-        return super().apply(choice)
+        if not (choice.leader and choice.target):
+            return choice
+        leader = choice.leader
+        for _attempt in range(_MOST_CHECKPOINTS):
+            choice = self._choose_after_checkpoint(leader)
+            if not (choice.leader and choice.target) or choice.leader.pod == leader.pod:
+                return super().apply(choice)
+            leader = choice.leader
+        reason = f"the primary has changed by itself {_MOST_CHECKPOINTS} times"
+        raise ApiError(leader.context, "move the primary of", self.database.key, reason, hint="Run status.")
+
+    def _choose_after_checkpoint(self, leader: Candidate) -> LeaderChoice:
+        """Make a checkpoint in the primary, and return a new choice.
+
+        Raises ApiError if the checkpoint does not end, unless another member has taken over meanwhile.
+        """
+        try:
+            make_checkpoint(self.clients[leader.context], self.database.namespace, leader.pod)
+        except ApiError:
+            choice = self._choose_again(leader)
+            if choice.leader and choice.leader.pod == leader.pod:
+                raise
+            return choice
+        return self._choose_again(leader)
 
     def _choose_again(self, leader: Candidate) -> LeaderChoice:
         """Wait up to a minute until a move is possible or is no longer needed, and return that choice.
@@ -171,12 +192,12 @@ class Switchover(LeaderMove):
     def _await_or_refuse(self, leader: Candidate, find_missing: Callable[[], list[str]]) -> None:
         """Wait up to a minute until ``find_missing`` returns no lines, or raise ApiError with the first of them.
 
-        The error says that the primary cannot be moved, and that nothing was stopped. ``leader`` only gives it its
+        The error says that the primary cannot be moved, and that it was not stopped. ``leader`` only gives it its
         context.
         """
         if missing := wait_until(find_missing, _CATCH_UP_SECONDS):
             reason = f"after {_CATCH_UP_SECONDS:g} s, {missing[0]}"
-            hint = "Nothing was stopped. Run again later."
+            hint = "The primary was not stopped. Run again later."
             raise ApiError(leader.context, "move the primary of", self.database.key, reason, hint=hint)
 
     def _await_promotion(self, leader: Candidate) -> Candidate | None:

@@ -189,11 +189,13 @@ def make_checkpoint(client: Client, namespace: str, pod: str) -> None:
     cannot be reached. A checkpoint that fails is no error: a primary that lets nobody log in must still hand over.
     """
     # In a roll, the primary still has the programs of the previous version. psql is in each Pod.
-    statements = [f"--command=SET statement_timeout = '{_CHECKPOINT_SECONDS}s'", "--command=CHECKPOINT"]
-    command = ["psql", "-Xq", "--set=VERBOSITY=sqlstate", *statements, "connect_timeout=5"]
+    # Before PostgreSQL 17, the first statement fails, and psql goes on with the next.
+    statements = ["SET transaction_timeout = 0", f"SET statement_timeout = '{_CHECKPOINT_SECONDS}s'", "CHECKPOINT"]
+    options = [f"--command={statement}" for statement in statements]
+    command = ["psql", "-Xq", "--set=VERBOSITY=sqlstate", *options, "connect_timeout=5"]
     if _QUERY_CANCELED in client.execute(namespace, pod, POSTGRESQL, command, _CHECKPOINT_SECONDS + 30)[1].split():
         reason = f"it has not ended within {_CHECKPOINT_SECONDS} s"
-        hint = "Nothing was stopped. Check the disk of this member, and run again."
+        hint = "The primary was not stopped. Check its disk, and run again."
         raise ApiError(client.context, "make a checkpoint in", f"Pod {namespace}/{pod}", reason, hint=hint)
 
 

@@ -366,8 +366,14 @@ class SetupRoll(MemberRoll):
         if not primary.compare(self.setup).lowered:
             super().move_leader(member)
             return
-        make_checkpoint(self.get_client(member.pod), self.database.namespace, member.pod)
-        if self.await_step() != Step(Action.MOVE_LEADER, member):
+        step = Step(Action.MOVE_LEADER, member)
+        try:
+            make_checkpoint(self.get_client(member.pod), self.database.namespace, member.pod)
+        except ApiError:
+            if self.await_step() == step:
+                raise
+            return
+        if self.await_step() != step:
             return
         self.module.display(f"{self.database.key}: restart the primary {self.describe(member)}")
         send(self.get_client(member.pod), self.database.namespace, member.pod, "POST restart", {})

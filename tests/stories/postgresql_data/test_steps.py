@@ -24,6 +24,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresq
     find_member_warnings,
 )
 from helpers.last_member import go_on_alone, read_offer
+from helpers.local_changes import apply_parameters
 from helpers.local_faults import (
     dropped,
     empty_volume,
@@ -115,7 +116,7 @@ def test_replica_that_lags_is_no_spare_and_is_waited_for(
         (sample,) = wait_for(lambda: database.read_samples(behind), lambda found: "lags by" in found[0]["role"])
         assert not sample["linearizable"]
         patch.setattr(leader, "_CATCH_UP_SECONDS", 5.0)
-        with pytest.raises(ApiError, match="Nothing was stopped"):
+        with pytest.raises(ApiError, match="primary was not stopped"):
             switch_over(database, behind)
         assert primary.query("SELECT pg_postmaster_start_time()") == started
     switch_over(database, behind)
@@ -155,25 +156,39 @@ def test_switchover_reaches_its_target_if_the_primary_changes_during_the_checkpo
     database: LocalPostgreSQL, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     primary, target, other = database.await_healthy()
+    checkpoints = list[str]()
 
-    def change_the_primary(*_arguments: Any) -> None:
-        request_switchover(primary, other)
-        wait_until(other.is_primary, "the other primary")
-        database.await_healthy()
+    def change_the_primary(client: Any, namespace: str, pod: str) -> None:
+        patroni.make_checkpoint(client, namespace, pod)
+        checkpoints.append(pod)
+        if pod == primary.member.name:
+            request_switchover(primary, other)
+            wait_until(other.is_primary, "the other primary")
+            database.await_healthy()
 
     monkeypatch.setattr(leader, "make_checkpoint", change_the_primary)
     switch_over(database, target)
+    assert checkpoints == [primary.member.name, other.member.name]
     assert database.await_healthy()[0] is target
     database.check_rows()
 
 
-def test_switchover_reaches_its_target_if_the_primary_dies_during_the_checkpoint(
-    database: LocalPostgreSQL, monkeypatch: pytest.MonkeyPatch
+@pytest.mark.parametrize("is_before", [False, True], ids=["after the checkpoint", "before the checkpoint"])
+def test_switchover_reaches_its_target_if_the_primary_dies(
+    database: LocalPostgreSQL, monkeypatch: pytest.MonkeyPatch, is_before: bool
 ) -> None:
     """Check a second choice that is made before the election has ended, whichever replica wins that election."""
     primary, target, other = database.await_healthy()
     with ExitStack() as stack:
-        monkeypatch.setattr(leader, "make_checkpoint", lambda *_arguments: stack.enter_context(stopped(primary.member)))
+
+        def kill_the_primary(client: Any, namespace: str, pod: str) -> None:
+            if pod == primary.member.name and is_before:
+                stack.enter_context(stopped(primary.member))
+            patroni.make_checkpoint(client, namespace, pod)
+            if pod == primary.member.name and not is_before:
+                stack.enter_context(stopped(primary.member))
+
+        monkeypatch.setattr(leader, "make_checkpoint", kill_the_primary)
         switch_over(database, target)
         database.await_writes(target, other)
     assert database.await_healthy()[0] is target
@@ -202,10 +217,23 @@ def test_switchover_stops_nothing_if_the_checkpoint_does_not_end(
     primary, target, _other = database.await_healthy()
     count_requests = primary.watch_log("received switchover request")
     monkeypatch.setattr(patroni, "_CHECKPOINT_SECONDS", 3)
-    with frozen_child(primary.member, ": checkpointer"), pytest.raises(ApiError, match="Nothing was stopped"):
+    with frozen_child(primary.member, ": checkpointer"), pytest.raises(ApiError, match="primary was not stopped"):
         switch_over(database, target)
     assert not count_requests()
     assert database.await_healthy()[0] is primary
+
+
+def test_checkpoint_is_not_ended_by_a_transaction_timeout(
+    database: LocalPostgreSQL, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    apply_parameters(database, {"transaction_timeout": "3s"})
+    primary, target, _other = database.await_healthy()
+    count_requests = primary.watch_log("received switchover request")
+    monkeypatch.setattr(patroni, "_CHECKPOINT_SECONDS", 8)
+    with frozen_child(primary.member, ": checkpointer"), pytest.raises(ApiError, match="has not ended within 8 s"):
+        switch_over(database, target)
+    assert not count_requests()
+    apply_parameters(database, {})
 
 
 def test_switchover_fails_if_the_target_dies_with_the_leader_key(
