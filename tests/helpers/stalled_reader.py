@@ -5,6 +5,7 @@ or "" for physical replication. It sends status messages, and reads no data. It 
 closed the connection, and ``open`` if that has not happened after a minute.
 """
 
+import select
 import sys
 import time
 
@@ -12,6 +13,7 @@ import psycopg2
 from psycopg2.extras import LogicalReplicationConnection, PhysicalReplicationConnection
 
 _SECONDS = 60
+_PAUSE_MILLISECONDS = 200
 
 
 def main() -> str:
@@ -24,13 +26,18 @@ def main() -> str:
     else:
         cursor.execute("IDENTIFY_SYSTEM")
         cursor.start_replication(start_lsn=cursor.fetchone()[2])
+    # libpq reports a failed write only after it has read all that came before, one TLS record for each further write.
+    # That can take minutes, so the socket is asked directly.
+    hangup = select.poll()
+    hangup.register(cursor.connection, select.POLLRDHUP)
     end = time.monotonic() + _SECONDS
     while time.monotonic() < end:
         try:
             cursor.send_feedback(write_lsn=1, flush_lsn=1, force=True)
         except psycopg2.Error:
             return "closed"
-        time.sleep(0.2)
+        if hangup.poll(_PAUSE_MILLISECONDS):
+            return "closed"
     return "open"
 
 
