@@ -11,7 +11,7 @@ import pytest
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._guard.places import CA
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ModuleError
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql import roll
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql import patroni, roll
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.members import read_members
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.checks import check_in_use
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.status import (
@@ -99,6 +99,28 @@ def test_limit_is_raised_on_the_replicas_first_and_lowered_on_the_primary(tuned:
     assert apply_parameters(tuned, {}) == [primary, *replicas]
     assert show(tuned, "max_connections") == {"200"}
     assert not any(count() for count in refusals)
+
+
+def test_limit_is_lowered_although_the_primary_dies_during_its_checkpoint(
+    database: LocalPostgreSQL, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    apply_parameters(database, {})
+    primary, *replicas = database.await_healthy()
+    checkpoints = list[str]()
+
+    def kill_the_primary(client: Any, namespace: str, pod: str) -> None:
+        checkpoints.append(pod)
+        with ExitStack() as stack:
+            if pod == primary.member.name:
+                stack.enter_context(stopped(primary.member))
+                database.await_writes(*replicas)
+            patroni.make_checkpoint(client, namespace, pod)
+
+    monkeypatch.setattr(roll, "make_checkpoint", kill_the_primary)
+    apply_parameters(database, {"max_connections": 100})
+    assert checkpoints == [primary.member.name, database.await_healthy()[0].member.name]
+    assert show(database, "max_connections") == {"100"}
+    database.check_rows()
 
 
 def test_primary_is_not_restarted_while_a_replica_that_failed_during_the_checkpoint_is_down(

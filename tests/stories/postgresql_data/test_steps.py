@@ -173,6 +173,26 @@ def test_switchover_reaches_its_target_if_the_primary_changes_during_the_checkpo
     database.check_rows()
 
 
+def test_switchover_gives_up_if_the_primary_changes_during_each_checkpoint(
+    database: LocalPostgreSQL, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    primary, target, other = database.await_healthy()
+    count_promotions = target.watch_log("selected new timeline ID")
+
+    def change_the_primary(_client: Any, _namespace: str, pod: str) -> None:
+        old, new = (primary, other) if pod == primary.member.name else (other, primary)
+        request_switchover(old, new)
+        wait_until(new.is_primary, "the other primary")
+        database.await_healthy()
+
+    monkeypatch.setattr(leader, "make_checkpoint", change_the_primary)
+    with pytest.raises(ApiError, match="the primary has changed by itself 3 times"):
+        switch_over(database, target)
+    assert database.await_healthy()[0] is other
+    assert not count_promotions()
+    database.check_rows()
+
+
 @pytest.mark.parametrize("is_before", [False, True], ids=["after the checkpoint", "before the checkpoint"])
 def test_switchover_reaches_its_target_if_the_primary_dies(
     database: LocalPostgreSQL, monkeypatch: pytest.MonkeyPatch, is_before: bool
