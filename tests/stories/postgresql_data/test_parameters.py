@@ -10,7 +10,7 @@ from typing import Any
 import pytest
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._guard.places import CA
-from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ModuleError
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ApiError, ModuleError
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql import patroni, roll
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.members import read_members
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.checks import check_in_use
@@ -18,7 +18,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresq
     find_member_warnings,
 )
 from helpers.local_changes import apply_parameters, try_parameters
-from helpers.local_faults import stopped
+from helpers.local_faults import frozen_child, stopped
 from helpers.local_postgresql import LocalPostgreSQL
 from helpers.waiting import wait_for, wait_until
 from helpers.written_rows import POOL, count_failures
@@ -99,6 +99,22 @@ def test_limit_is_raised_on_the_replicas_first_and_lowered_on_the_primary(tuned:
     assert apply_parameters(tuned, {}) == [primary, *replicas]
     assert show(tuned, "max_connections") == {"200"}
     assert not any(count() for count in refusals)
+
+
+def test_primary_is_not_restarted_if_its_checkpoint_does_not_end(
+    database: LocalPostgreSQL, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    apply_parameters(database, {})
+    primary = database.await_healthy()[0]
+    started = primary.query("SELECT pg_postmaster_start_time()")
+    with monkeypatch.context() as patch, frozen_child(primary.member, ": checkpointer"):
+        patch.setattr(patroni, "_CHECKPOINT_SECONDS", 3)
+        with pytest.raises(ApiError, match="has not ended within 3 s"):
+            apply_parameters(database, {"max_connections": 100})
+    assert primary.query("SELECT pg_postmaster_start_time()") == started
+    apply_parameters(database, {"max_connections": 100})
+    assert show(database, "max_connections") == {"100"}
+    database.check_rows()
 
 
 def test_limit_is_lowered_although_the_primary_dies_during_its_checkpoint(
