@@ -84,14 +84,22 @@ class Switchover(LeaderMove):
         The members may be in the middle of an election. ``leader`` is the primary of the earlier choice, and only gives
         its context to the ApiError that is raised after the minute.
         """
+        return self._await_choice(leader, lambda choice: "" if choice.target else choice.find_doubt())
+
+    def _await_choice(self, leader: Candidate, find_doubt: Callable[[LeaderChoice], str]) -> LeaderChoice:
+        """Choose again and again until ``find_doubt`` returns an empty string for a choice, and return that choice.
+
+        After a minute, this raises ApiError with the last doubt, in the context of ``leader``.
+        """
         choices = list[LeaderChoice]()
 
         def find_missing() -> list[str]:
-            choices.append(choice := self.choose())
-            doubt = "" if choice.target else choice.find_doubt()
+            choices.append(self.choose())
+            doubt = find_doubt(choices[-1])
             return [doubt] if doubt else []
 
-        self._await_or_refuse(leader, find_missing)
+        if missing := wait_until(find_missing, _PROMOTION_SECONDS):
+            raise ApiError(leader.context, "move the primary of", self.database.key, missing[0], hint="Run status.")
         return choices[-1]
 
     def hand_over(self, leader: Candidate, target: Candidate) -> Candidate:
@@ -106,7 +114,7 @@ class Switchover(LeaderMove):
         body = {"leader": leader.pod} | ({} if self._are_replicas_equal(leader, lsn) else {"candidate": target.pod})
         try:
             self._request(leader, body)
-            return self._await_promotion(leader) or target
+            return self._await_choice(leader, LeaderChoice.find_doubt).leader or target
         except ApiError:
             self._take_back()
             raise
@@ -161,15 +169,15 @@ class Switchover(LeaderMove):
 
         def find_missing() -> list[str]:
             report = self._read_report(target)
-            if report and report.is_streaming and report.guard and leader.pod in report.guard.heard:
-                if not report.is_healthy:
-                    return [f"{target} lags by {format_size(report.lag)}"]
-                if report.is_in_failsafe_mode:
-                    return [f"{target} is in the failsafe mode of Patroni, because the coordinator has failed"]
-                if not report.has_server_answered:
-                    return [f"{target} does not say how much of its WAL it has replayed"]
-                return [f"{target} does not replay its WAL"] if report.lsn < lsn else []
-            return [f"{target} does not stream, or its guard does not reach the primary"]
+            if not (report and report.has_server_answered):
+                return [f"{target} does not say how much of its WAL it has replayed"]
+            if not (report.is_streaming and report.guard and leader.pod in report.guard.heard):
+                return [f"{target} does not stream, or its guard does not reach the primary"]
+            if not report.is_healthy:
+                return [f"{target} lags by {format_size(report.lag)}"]
+            if report.is_in_failsafe_mode:
+                return [f"{target} is in the failsafe mode of Patroni, because the coordinator has failed"]
+            return [f"{target} does not replay its WAL"] if report.lsn < lsn else []
 
         self._await_or_refuse(leader, find_missing)
 
@@ -199,22 +207,6 @@ class Switchover(LeaderMove):
             reason = f"after {_CATCH_UP_SECONDS:g} s, {missing[0]}"
             hint = "The primary was not stopped. Run again later."
             raise ApiError(leader.context, "move the primary of", self.database.key, reason, hint=hint)
-
-    def _await_promotion(self, leader: Candidate) -> Candidate | None:
-        """Wait up to a minute until no further move of the primary is needed, and return the new primary.
-
-        That is the requested member, or else one outside the avoided clusters, and it must respond. ``leader`` is the
-        former primary, and only gives its context to the ApiError that is raised after the minute.
-        """
-        choices = list[LeaderChoice]()
-
-        def find_missing() -> list[str]:
-            choices.append(choice := self.choose())
-            return [doubt] if (doubt := choice.find_doubt()) else []
-
-        if missing := wait_until(find_missing, _PROMOTION_SECONDS):
-            raise ApiError(leader.context, "move the primary of", self.database.key, missing[0], hint="Run status.")
-        return choices[-1].leader
 
     def _take_back(self) -> None:
         """Cancel a pending switchover through the guard of any member that responds.
