@@ -228,9 +228,24 @@ class MemberRoll(Roll):
             self.lock()
             self.module.display(f"{self.database.key}: restart {pod}: its volume has room again")
             change_volume(self.get_client(pod), namespace, pod, "renew-reserve")
-            send(self.get_client(pod), namespace, pod, "POST restart", {})
+            problem = self.restart_server(pod)
             self.run()
+            if problem and pod in self.members.list_writable():
+                raise problem
         return pods
+
+    def restart_server(self, pod: str) -> ApiError | None:
+        """Ask Patroni to restart the server of a member in its Pod, and return the error of that request, if any.
+
+        The error does not show that the restart has failed: Patroni answers only when the server has started, and that
+        can take longer than the request may. So the caller must wait until the members work, and raise the error only
+        if this member still needs its restart then.
+        """
+        try:
+            send(self.get_client(pod), self.database.namespace, pod, "POST restart", {})
+        except ApiError as problem:
+            return problem
+        return None
 
 
 def is_doomed(member: ObservedMember) -> bool:
@@ -376,7 +391,9 @@ class SetupRoll(MemberRoll):
         if self.await_step() != step:
             return
         self.module.display(f"{self.database.key}: restart the primary {self.describe(member)}")
-        send(self.get_client(member.pod), self.database.namespace, member.pod, "POST restart", {})
+        problem = self.restart_server(member.pod)
+        if problem and self.await_step() == step:
+            raise problem
         self.replaced.append(member.pod)
 
     def require_parameters(self) -> None:

@@ -164,6 +164,44 @@ def test_primary_is_not_restarted_while_a_replica_that_failed_during_the_checkpo
     database.check_rows()
 
 
+def test_limit_is_lowered_although_the_restart_outlasts_its_request(
+    database: LocalPostgreSQL, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    apply_parameters(database, {})
+    primary = database.await_healthy()[0]
+    failed = list[str]()
+
+    def send_to_a_slow_server(client: Any, namespace: str, pod: str, request: str, body: Any) -> None:
+        if request != "POST restart":
+            return patroni.send(client, namespace, pod, request, body)
+        with monkeypatch.context() as patch, frozen_child(primary.member, ": checkpointer"):
+            patch.setattr(patroni, "_WRITE_SECONDS", 3.0)
+            with pytest.raises(ApiError, match="it does not respond") as caught:
+                patroni.send(client, namespace, pod, request, body)
+        failed.append(pod)
+        raise caught.value
+
+    monkeypatch.setattr(roll, "send", send_to_a_slow_server)
+    apply_parameters(database, {"max_connections": 100})
+    assert failed == [primary.member.name]
+    assert show(database, "max_connections") == {"100"}
+    database.check_rows()
+
+
+def test_restart_that_patroni_refuses_is_an_error(database: LocalPostgreSQL, monkeypatch: pytest.MonkeyPatch) -> None:
+    apply_parameters(database, {})
+
+    def spoil(client: Any, namespace: str, pod: str, request: str, body: Any) -> None:
+        patroni.send(client, namespace, pod, request, {"role": "replica"} if request == "POST restart" else body)
+
+    with monkeypatch.context() as patch:
+        patch.setattr(roll, "send", spoil)
+        with pytest.raises(ApiError, match="restart conditions are not satisfied"):
+            apply_parameters(database, {"max_connections": 100})
+    apply_parameters(database, {"max_connections": 100})
+    assert show(database, "max_connections") == {"100"}
+
+
 def test_one_limit_is_raised_and_another_lowered(tuned: LocalPostgreSQL) -> None:
     refusals = [each.watch_log("insufficient parameter settings") for each in tuned.clusters]
     apply_parameters(tuned, {"max_connections": 50, "max_locks_per_transaction": 128})
