@@ -189,8 +189,7 @@ def make_checkpoint(client: Client, namespace: str, pod: str) -> None:
     cannot be reached. A checkpoint that fails is no error: a primary that lets nobody log in must still hand over.
     """
     # In a roll, the primary still has the programs of the previous version. psql is in each Pod.
-    # Before PostgreSQL 17, the first statement fails, and psql goes on with the next.
-    statements = ["SET transaction_timeout = 0", f"SET statement_timeout = '{_CHECKPOINT_SECONDS}s'", "CHECKPOINT"]
+    statements = [f"SET statement_timeout = '{_CHECKPOINT_SECONDS}s'", "CHECKPOINT"]
     options = [f"--command={statement}" for statement in statements]
     command = ["psql", "-Xq", "--set=VERBOSITY=sqlstate", *options, "connect_timeout=5"]
     if _QUERY_CANCELED in client.execute(namespace, pod, POSTGRESQL, command, _CHECKPOINT_SECONDS + 30)[1].split():

@@ -3,6 +3,7 @@
 import re
 import shutil
 import subprocess
+import time
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor, wait
 from contextlib import ExitStack, contextmanager
@@ -254,6 +255,22 @@ def test_checkpoint_is_not_ended_by_a_transaction_timeout(
         switch_over(database, target)
     assert not count_requests()
     apply_parameters(database, {})
+
+
+def test_timeouts_of_applications_do_not_apply_to_patroni(database: LocalPostgreSQL) -> None:
+    """Check a switchover by Patroni alone, as in a drain, whose checkpoint takes longer than these timeouts."""
+    names = ["lock_timeout", "idle_session_timeout", "transaction_timeout"]
+    apply_parameters(database, dict.fromkeys(names, "3s"))
+    primary, target, _other = database.await_healthy()
+    with frozen_child(primary.member, ": checkpointer"):
+        request_switchover(primary, target)
+        session = wait_for(lambda: primary.query(FIND_CHECKPOINT), bool)
+        time.sleep(6)
+        assert primary.query(FIND_CHECKPOINT) == session
+    wait_until(target.is_primary, "the new primary")
+    assert [target.query(f"SHOW {name}") for name in names] == ["0"] * 3
+    apply_parameters(database, {})
+    database.check_rows()
 
 
 def test_switchover_fails_if_the_target_dies_with_the_leader_key(

@@ -179,6 +179,16 @@ def _list_limits(version: int) -> list[str]:
     ]
 
 
+def _list_exemptions(version: int) -> list[str]:
+    """Return statements that exempt the user postgres from the timeouts that the parameters set for all users.
+
+    Patroni and the guard log in as postgres. A timeout that suits an application would end their checkpoints and their
+    idle sessions. They set ``statement_timeout`` themselves. ``version`` is the major version of PostgreSQL.
+    """
+    names = ["lock_timeout", "idle_session_timeout", *(["transaction_timeout"] if version >= 17 else [])]
+    return [f"ALTER ROLE postgres SET {name} = 0" for name in names]
+
+
 def make_statements(verifiers: Mapping[str, str], first: Sequence[str] = (), *, is_confirmed: bool) -> list[str]:
     """Return the SQL statements of a transaction that runs ``first``, and then gives each role its verifier.
 
@@ -207,4 +217,4 @@ def make_role_statements(existing: Collection[str], version: int) -> list[str]:
     reserved = [f"GRANT pg_use_reserved_connections TO {REWINDER}, {POOLER}, {EXPORTER}"] if version >= 16 else []
     # Only a new database gets the limits. Later, a DBA may have given a right back, or dropped the schema public.
     limits = [] if {POOLER, EXPORTER} & {*existing} else _list_limits(version)
-    return [*created, *_RIGHTS, *reserved, *limits]
+    return [*created, *_RIGHTS, *_list_exemptions(version), *reserved, *limits]
