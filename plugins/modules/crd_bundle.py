@@ -124,7 +124,7 @@ def _apply(client: Client, body: dict[str, Any]) -> Any:
         try:
             return client.apply(object_path(body), body)
         except ApiError as problem:
-            if problem.status or "timeout" not in problem.reason or time.monotonic() > deadline:
+            if problem.status or not problem.is_timeout or time.monotonic() > deadline:
                 raise
             time.sleep(_PAUSE)
 

@@ -13,7 +13,7 @@ from typing import Any
 from ansible.module_utils.urls import open_url
 
 from .client import Client
-from .errors import CRD_FIX, ModuleError
+from .errors import ModuleError
 from .objects import parse_yaml
 
 RECORD_CONFIG_MAP = "kubeblocks-multicluster-crds"
@@ -22,6 +22,19 @@ _DOWNLOAD_SECONDS = 60.0
 _NEEDED = {f"{name}.apps.kubeblocks.io" for name in ("clusters", "componentdefinitions", "components")}
 _NEEDED |= {"componentversions.apps.kubeblocks.io", "instancesets.workloads.kubeblocks.io"}
 _SUFFIXES = (".yaml", ".yml", ".json")
+_CURE = "Set kubeblocks_crds to a file, a directory or a URL that can be read from here"
+
+
+class CrdSourceError(ModuleError):
+    """Report that the CRDs cannot be read from their source.
+
+    ``message`` says what is wrong and ``cure`` what to do, each without a full stop.
+    """
+
+    def __init__(self, source: str, reason: str, cure: str = _CURE) -> None:
+        self.message = f"cannot read the CRDs from {source}: {reason}"
+        self.cure = cure
+        super().__init__(f"{self.message}. {cure}.")
 
 
 def read_crd_record(client: Client, namespace: str) -> dict[str, Any]:
@@ -38,7 +51,7 @@ def read_crd_record(client: Client, namespace: str) -> dict[str, Any]:
 def get_crd_version(source: str) -> str:
     """Return a text that changes whenever the CRDs of a source change: its URL, or the SHA-256 of its files.
 
-    Nothing is downloaded. Raises ModuleError if the files cannot be read.
+    Nothing is downloaded. Raises CrdSourceError if the files cannot be read.
     """
     return source if _is_url(source) else hashlib.sha256(_read_files(source).encode()).hexdigest()
 
@@ -46,31 +59,27 @@ def get_crd_version(source: str) -> str:
 def read_crds(source: str, timeout: float = _DOWNLOAD_SECONDS) -> list[dict[str, Any]]:
     """Read the CRDs of KubeBlocks from a file, a directory or a URL, and return them without their status.
 
-    A download fails after ``timeout`` seconds without data. Raises ModuleError if the source cannot be read, contains
-    anything other than CRDs, or lacks a CRD that every database needs.
+    A download fails after ``timeout`` seconds without data. Raises CrdSourceError if the source cannot be read,
+    contains anything other than CRDs, or lacks a CRD that every database needs.
     """
     text = _download(source, timeout) if _is_url(source) else _read_files(source)
     try:
         bodies = parse_yaml(text)
     except ValueError as problem:
-        raise ModuleError(
-            f"cannot read the CRDs from {source}: it is not valid YAML: {problem}. {CRD_FIX}."
-        ) from problem
+        raise CrdSourceError(source, f"it is not valid YAML: {problem}") from problem
     if any(len(re.findall(r"^kind:", document, re.M)) > 1 for document in re.split(r"^---", text, flags=re.M)):
-        raise ModuleError(
-            f"cannot read the CRDs from {source}: objects follow each other without a line '---', so all but the last "
-            "would be lost. Put this line between them, or use the directory with the files."
+        raise CrdSourceError(
+            source,
+            "objects follow each other without a line '---', so all but the last would be lost",
+            "Put this line between them, or use the directory with the files",
         )
     kinds = {body.get("kind") if isinstance(body, dict) else "text" for body in bodies}
     if kinds != {"CustomResourceDefinition"}:
         found = ", ".join(sorted(map(str, kinds - {"CustomResourceDefinition"}))) or "no object"
-        raise ModuleError(f"cannot read the CRDs from {source}: it contains {found}. {CRD_FIX}.")
+        raise CrdSourceError(source, f"it contains {found}")
     missing = sorted(_NEEDED - {(body.get("metadata") or {}).get("name") for body in bodies})
     if missing:
-        raise ModuleError(
-            f"cannot read the CRDs from {source}: it has {len(bodies)}, and KubeBlocks also needs "
-            f"{', '.join(missing)}. {CRD_FIX}."
-        )
+        raise CrdSourceError(source, f"it has {len(bodies)}, and KubeBlocks also needs {', '.join(missing)}")
     for body in bodies:
         body.pop("status", None)
     return bodies
@@ -84,7 +93,7 @@ def _is_url(source: str) -> bool:
 def _read_files(source: str) -> str:
     """Return the text of a file, or of all YAML and JSON files in a directory, sorted and joined by lines ``---``.
 
-    Raises ModuleError if the files cannot be read, or if there is no text.
+    Raises CrdSourceError if the files cannot be read, or if there is no text.
     """
     path = Path(source).expanduser()
     try:
@@ -94,16 +103,16 @@ def _read_files(source: str) -> str:
     except (OSError, UnicodeDecodeError) as problem:
         reason = getattr(problem, "strerror", None) or "it is not a text file"
     if reason:
-        raise ModuleError(f"cannot read the CRDs from {source}: {reason}. {CRD_FIX}.")
+        raise CrdSourceError(source, reason)
     return text
 
 
 def _download(source: str, timeout: float) -> str:
-    """Download the text at a URL, or raise ModuleError."""
+    """Download the text at a URL, or raise CrdSourceError."""
     try:
         with open_url(source, timeout=timeout) as response:
             text: str = response.read().decode(errors="replace")
             return text
     except (urllib.error.URLError, OSError) as problem:
         reason = getattr(problem, "reason", problem)
-        raise ModuleError(f"cannot read the CRDs from {source}: {reason}. {CRD_FIX}.") from problem
+        raise CrdSourceError(source, str(reason)) from problem

@@ -9,8 +9,6 @@ from typing import Any
 # How the client, a command in a Pod and ``query_all`` say that an answer has not come in time.
 _TIMEOUT = re.compile(r"(^|: )timeout\b|timeout after \d|timed out|no output for \d", re.IGNORECASE)
 
-CRD_FIX = "Set kubeblocks_crds to a file, a directory or a URL that can be read from here"
-
 
 class ApiError(Exception):
     """Report that an action in one context has failed.

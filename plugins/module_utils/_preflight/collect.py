@@ -13,9 +13,9 @@ from .._contexts import Contexts
 from .._helm.releases import RenderedCharts, render_charts
 from .._kube.client import Client
 from .._kube.cluster_info import get_api_endpoint, read_cluster_identity, read_in_cluster_endpoint, read_version
-from .._kube.crd_source import get_crd_version, read_crds
+from .._kube.crd_source import CrdSourceError, get_crd_version, read_crds
 from .._kube.credentials import create_token, find_missing_permissions, is_allowed, read_expiry, service_account_path
-from .._kube.errors import CRD_FIX, ApiError, CredentialError, ModuleError
+from .._kube.errors import ApiError, CredentialError, ModuleError
 from .._kube.exposure import LOAD_BALANCER
 from .._kube.kubeconfig import ClientConfig, find_replaced_entries, make_client_config
 from .._kube.parallel import query_all
@@ -157,16 +157,16 @@ def _query_operator_account(client: Client, scope: FactScope, account: str) -> d
 def find_crd_problems(source: str, facts: Mapping[str, ContextFacts]) -> list[dict[str, str]]:
     """Try to read the CRDs of KubeBlocks from ``source``, and return a list with one problem if that fails.
 
-    ``source`` is a file, a directory or a URL. The problem has ``kind`` (``crds``), ``what`` (the source) and
-    ``message``. Nothing is parsed or downloaded if ``source`` is empty, or if the ``facts`` of the hosts show that the
-    control plane has not responded or already has this version of the CRDs.
+    ``source`` is a file, a directory or a URL. The problem has ``kind`` (``crds``), ``what`` (the source),
+    ``message`` and ``cure``. Nothing is parsed or downloaded if ``source`` is empty, or if the ``facts`` of the hosts
+    show that the control plane has not responded or already has this version of the CRDs.
     """
     applied = [context_facts["crd_version"] for context_facts in facts.values() if "crd_version" in context_facts]
     try:
         if source and applied and get_crd_version(source) not in applied:
             read_crds(source, _DOWNLOAD_SECONDS)
-    except ModuleError as problem:
-        return [{"kind": "crds", "what": source, "message": str(problem).removesuffix(f". {CRD_FIX}.")}]
+    except CrdSourceError as problem:
+        return [{"kind": "crds", "what": source, "message": problem.message, "cure": problem.cure}]
     return []
 
 

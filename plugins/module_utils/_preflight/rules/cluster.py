@@ -12,7 +12,7 @@ from typing import Any
 from urllib.parse import urlsplit
 
 from ..._findings.finding import Finding, Severity
-from ..._kube.errors import CRD_FIX, suggest_certificate_fix
+from ..._kube.errors import suggest_certificate_fix
 from ..._report import shorten_list
 
 
@@ -229,7 +229,8 @@ def check_tools(problems: Iterable[Mapping[str, str]]) -> list[Finding]:
     """Turn each problem with helm, a chart or the CRDs into a failure with the subject ``ansible host``.
 
     A problem has ``kind``, ``what`` and ``message``. The kind is ``helm`` if helm cannot be run, ``helm_version``
-    if its version is not supported, ``crds`` if they cannot be read, and ``chart`` if one cannot be found.
+    if its version is not supported, ``crds`` if they cannot be read, and ``chart`` if one cannot be found. A problem
+    with the CRDs also has ``cure``.
     """
     findings = []
     for problem in problems:
@@ -254,9 +255,8 @@ def check_tools(problems: Iterable[Mapping[str, str]]) -> list[Finding]:
                 )
             )
         elif problem["kind"] == "crds":
-            findings.append(
-                Finding("crds.unreadable", "ansible host", problem["message"], "the operator needs its CRDs", CRD_FIX)
-            )
+            impact = "the operator needs its CRDs"
+            findings.append(Finding("crds.unreadable", "ansible host", problem["message"], impact, problem["cure"]))
         else:
             findings.append(
                 Finding(

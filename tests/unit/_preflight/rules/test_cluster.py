@@ -193,7 +193,7 @@ CASES: dict[str, tuple[Callable[[], list[Finding]], Summary]] = {
         [("helm.missing", "ansible host", Severity.FAIL)],
     ),
     "tools: unreadable CRDs": (
-        lambda: check_tools([{"kind": "crds", "what": "crds.yaml", "message": "?"}]),
+        lambda: check_tools([{"kind": "crds", "what": "crds.yaml", "message": "?", "cure": "?"}]),
         [("crds.unreadable", "ansible host", Severity.FAIL)],
     ),
     "tools: no chart": (
