@@ -79,8 +79,8 @@ releases:
           copies in ``kubeblocks_database_namespaces``."
         - "``status`` says what is wrong and what to do, ``endpoints`` shows the addresses, and ``switchover`` moves a
           primary or a leader. A primary makes a checkpoint first, for which the playbook waits up to five minutes."
-        - The user ``postgres`` is exempt from ``lock_timeout``, ``transaction_timeout`` and ``idle_session_timeout``,
-          which would stop Patroni.
+        - The users ``postgres`` and ``rewinder`` are exempt from ``lock_timeout``, ``transaction_timeout`` and
+          ``idle_session_timeout``, which would stop Patroni and ``pg_rewind``.
         - With ``metrics_enabled``, Prometheus gets the metrics of PostgreSQL, Patroni, etcd, HAProxy and the backups,
           and fifteen alerts. ``status`` also writes a page with a map of the clusters (``report_html``), and JSON
           (``report_json``).

@@ -268,7 +268,8 @@ def test_timeouts_of_applications_do_not_apply_to_patroni(database: LocalPostgre
         time.sleep(6)
         assert primary.query(FIND_CHECKPOINT) == session
     wait_until(target.is_primary, "the new primary")
-    assert [target.query(f"SHOW {name}") for name in names] == ["0"] * 3
+    for user in ("postgres", "rewinder"):
+        assert [target.run("psql", "-U", user, "postgres", "-XAtc", f"SHOW {name}") for name in names] == ["0"] * 3
     apply_parameters(database, {})
     database.check_rows()
 

@@ -180,13 +180,14 @@ def _list_limits(version: int) -> list[str]:
 
 
 def _list_exemptions(version: int) -> list[str]:
-    """Return statements that exempt the user postgres from the timeouts that the parameters set for all users.
+    """Return statements that exempt postgres and rewinder from the timeouts that the parameters set for all users.
 
-    Patroni and the guard log in as postgres. A timeout that suits an application would end their checkpoints and their
-    idle sessions. They set ``statement_timeout`` themselves. ``version`` is the major version of PostgreSQL.
+    Patroni, the guard and pg_rewind log in as these users. A timeout that suits an application would end their
+    checkpoints and their idle sessions. They set ``statement_timeout`` themselves. ``version`` is the major version of
+    PostgreSQL.
     """
     names = ["lock_timeout", "idle_session_timeout", *(["transaction_timeout"] if version >= 17 else [])]
-    return [f"ALTER ROLE postgres SET {name} = 0" for name in names]
+    return [f"ALTER ROLE {role} SET {name} = 0" for role in ("postgres", REWINDER) for name in names]
 
 
 def make_statements(verifiers: Mapping[str, str], first: Sequence[str] = (), *, is_confirmed: bool) -> list[str]:
