@@ -8,6 +8,7 @@ from collections.abc import Callable, Mapping
 from contextlib import suppress
 from dataclasses import dataclass
 
+from .._guard.election.health import MAX_LAG
 from .._kube.errors import ApiError
 from .._kube.wait import wait_until
 from .._kubeblocks.leader import LeaderMove
@@ -99,7 +100,8 @@ class Switchover(LeaderMove):
             return [doubt] if doubt else []
 
         if missing := wait_until(find_missing, _PROMOTION_SECONDS):
-            raise ApiError(leader.context, "move the primary of", self.database.key, missing[0], hint="Run status.")
+            hint = "Run status." if choices[-1].leader else ""  # without a leader, the doubt ends with this advice
+            raise ApiError(leader.context, "move the primary of", self.database.key, missing[0], hint=hint)
         return choices[-1]
 
     def hand_over(self, leader: Candidate, target: Candidate) -> Candidate:
@@ -174,7 +176,8 @@ class Switchover(LeaderMove):
             if not (report.is_streaming and report.guard and leader.pod in report.guard.heard):
                 return [f"{target} does not stream, or its guard does not reach the primary"]
             if not report.is_healthy:
-                return [f"{target} lags by {format_size(report.lag)}"]
+                is_behind = report.lag > MAX_LAG
+                return [f"{target} lags by {format_size(report.lag)}" if is_behind else f"{target} is {report.state}"]
             if report.is_in_failsafe_mode:
                 return [f"{target} is in the failsafe mode of Patroni, because the coordinator has failed"]
             return [f"{target} does not replay its WAL"] if report.lsn < lsn else []

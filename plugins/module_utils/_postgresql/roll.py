@@ -230,7 +230,8 @@ class MemberRoll(Roll):
             change_volume(self.get_client(pod), namespace, pod, "renew-reserve")
             problem = self.restart_server(pod)
             self.run()
-            if problem and pod in self.members.list_writable():
+            report = self.members.reports[pod]
+            if problem and (report.is_read_only or not report.has_server_answered):
                 raise problem
         return pods
 

@@ -1,14 +1,22 @@
 """Check what repair does when volumes are full, because nobody has made them larger in time."""
 
+from concurrent.futures import ThreadPoolExecutor, wait
 from contextlib import suppress
 from pathlib import Path
+from typing import Any
+
+import pytest
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._guard.places import FILES, RESERVE, VOLUME
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ApiError
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql import patroni, roll, volumes
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.repair import Repair
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.status import find_read_only
 from helpers.local_changes import repair
-from helpers.local_faults import restart, stopped
+from helpers.local_faults import frozen_child, restart, stopped
 from helpers.local_postgresql import LocalCluster, LocalPostgreSQL
-from helpers.waiting import wait_until
+from helpers.waiting import TIMEOUT, wait_until
 
 WRITING = ("-c", "SET default_transaction_read_only = off")
 
@@ -16,6 +24,71 @@ WRITING = ("-c", "SET default_transaction_read_only = off")
 def fill(cluster: LocalCluster, folder: Path = VOLUME / "pgroot") -> None:
     """Use up all free space on the volume of this member, with a file ``filling`` in this folder."""
     cluster.run("sh", "-c", f"cat /dev/zero >>{folder}/filling 2>/dev/null; true")
+
+
+def make_read_only(database: LocalPostgreSQL) -> None:
+    """Use the reserves of all members as repair does, although their volumes have room."""
+
+    def use_reserves(module: Module) -> None:
+        work = Repair(module, database.clients, database.cluster, bool)
+        pods = [*work.read().by_pod]
+        with volumes.stopped(work, pods):
+            for pod in pods:
+                patroni.change_volume(work.get_client(pod), database.database.namespace, pod, "use-reserve")
+
+    database.call(use_reserves, wait_timeout=TIMEOUT)
+    database.await_healthy()
+    database.await_started()
+
+
+def test_next_member_waits_for_a_restart_that_outlasts_its_request(
+    database: LocalPostgreSQL, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """Check a replica whose checkpoint hangs. It goes on streaming, and must not count as healthy for that."""
+    make_read_only(database)
+    replicas = database.await_healthy()[1:]
+    asked = list[str]()
+
+    def send_briefly(client: Any, namespace: str, pod: str, *more: Any) -> None:
+        with monkeypatch.context() as patch:
+            if not asked:
+                patch.setattr(patroni, "_WRITE_SECONDS", 3.0)
+            asked.append(pod)
+            patroni.send(client, namespace, pod, *more)
+
+    monkeypatch.setattr(roll, "send", send_briefly)
+    first = min(replicas, key=lambda each: each.member.name)
+    with ThreadPoolExecutor(1) as pool:
+        with frozen_child(first.member, ": checkpointer"):
+            work = pool.submit(repair, database)
+            wait_until(lambda: asked, "the first restart")
+            assert not wait([work], 20).done, work.exception()
+            assert asked == [first.member.name]
+        assert len(work.result()) == 3
+    database.await_writes()
+    database.check_rows()
+
+
+def test_refused_restart_of_a_read_only_primary_is_an_error(
+    database: LocalPostgreSQL, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """Check a refusal after which the new reserve has left less than a quarter of the volume free."""
+    make_read_only(database)
+    primary = database.await_healthy()[0]
+    (sample,) = database.read_samples(primary)
+    filling = primary.member.find_volume("data") / "filling"
+    filling.write_bytes(bytes(sample["free"] - sample["capacity"] // 4 - 45 * 2**20))
+
+    def spoil(client: Any, namespace: str, pod: str, request: str, body: Any) -> None:
+        patroni.send(client, namespace, pod, request, {"role": "replica"} if pod == primary.member.name else body)
+
+    with monkeypatch.context() as patch, pytest.raises(ApiError, match="restart conditions are not satisfied"):
+        patch.setattr(roll, "send", spoil)
+        repair(database)
+    filling.unlink()
+    assert repair(database) == [f"let {primary.member.name} write again"]
+    database.await_writes()
+    database.check_rows()
 
 
 def test_three_full_volumes_and_back(unstarted: LocalPostgreSQL) -> None:

@@ -33,6 +33,7 @@ from .backups import Archiving, parse_archiving
 from .parameters import NEEDED_BY, SAFE_VALUES
 
 BAD_SOURCE = "the primary has found pages with a wrong checksum, and cannot be copied"
+_RESTARTING = "restarting"  # the state of Patroni from a request for a restart until the server has stopped
 _WITHOUT_QUERIES = {
     PROMOTING: "is elected, and replays its WAL",
     WARM: "can vote, but answers no queries until a long transaction or a lock ends",
@@ -104,8 +105,10 @@ class Report:
         """Return whether the member is the primary with the leader key, or could take its place at once.
 
         For that, a replica must stream, have a guard that responds, and lag by at most MAX_LAG bytes, which is 16 MiB.
+        It must not be in a restart, in which it goes on streaming until its checkpoint has ended.
         """
-        return self.is_working and (self.is_primary or (self.guard is not None and self.lag <= MAX_LAG))
+        is_spare = self.guard is not None and self.lag <= MAX_LAG and self.state != _RESTARTING
+        return self.is_working and (self.is_primary or is_spare)
 
     @property
     def has_server_answered(self) -> bool:
@@ -296,7 +299,7 @@ def _describe_role(report: Report) -> str:
         return "stopped by a playbook" if guard else "its guard does not respond"
     if guard.number is None:
         return "new volume, waits for both other members" if guard.role == EMPTY else "has data, but no vote of its own"
-    if report.is_streaming:
+    if report.is_streaming and report.state != _RESTARTING:
         return f"{'lags by' if report.lag > MAX_LAG else 'streams, lag'} {format_size(report.lag)}"
     if guard.role == EMPTY and (report.copy_error or not report.scope):
         return f"its last copy has failed ({report.copy_error})" if report.copy_error else "waits for a primary to copy"
