@@ -3,12 +3,14 @@
 import json
 from dataclasses import replace
 from typing import Any
+from unittest.mock import patch
 
 from ansible.module_utils.common.arg_spec import ArgumentSpecValidator
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._findings.finding import Finding
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.volumes import get_owner_path
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql import members
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.repair import Repair
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.roll import MemberRoll, SetupRoll
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.logins import Login
@@ -77,6 +79,22 @@ def repair(
         return work.steps
 
     return database.call(run, wait_timeout=timeout, accept=accept)
+
+
+def repair_after_timeouts(database: LocalPostgreSQL, *named: str) -> list[str]:
+    """Repair the members after a first reading in which none has answered in time, and return the steps.
+
+    ``named`` are the members that may get new volumes. Raises ModuleError if the repair is refused or fails.
+    """
+
+    def run(module: Module[PostgresqlSpec]) -> list[str]:
+        work = Repair(module, database.clients, database.cluster, bool)
+        with patch.object(members, "_COMMAND_SECONDS", 0.001):
+            assert not any("free" in sample for sample in work.read().samples), "a member has answered"
+        work.repair(named)
+        return work.steps
+
+    return database.call(run, wait_timeout=TIMEOUT)
 
 
 def replace_volume(

@@ -59,6 +59,7 @@ class Repair(MemberRoll):
         super().__init__(module, clients, cluster, lock)
         self._cures: dict[str, tuple[str, str]] = {}  # Pod → cure and reason, until the member has got that cure
         self._chosen: dict[str, str] = {}  # Pod → its latest cure
+        self._has_used_reserves = False
 
     def announce(self, text: str) -> bool:
         """Display a step and add it to ``steps``, and return whether to carry it out.
@@ -89,6 +90,7 @@ class Repair(MemberRoll):
             with stopped(self, pods):
                 for pod in pods:
                     change_volume(self.get_client(pod), self.database.namespace, pod, "use-reserve")
+            self._has_used_reserves = True
             wait_until(self._find_missing_writes, self.module.spec.wait_timeout / 5, self.module.display)
 
     def reset_passwords(self) -> bool:
@@ -138,15 +140,10 @@ class Repair(MemberRoll):
         primary = self.read().primary
         return [] if primary and primary.report and primary.report.confirming else self.members.find_problems()
 
-    def choose_cures(self, named: Sequence[str]) -> None:
-        """Watch the members for up to 30 seconds while any does not work, and choose and announce their cures.
+    def _watch(self) -> list[Members]:
+        """Read the members for up to 30 seconds while any does not work, and return all readings, the latest last.
 
-        A cure is a new Pod, a new copy of the data or, only for the members in ``named``, a new volume. It is only
-        remembered here, and ``replace`` applies it. A member gets one cure in a run, except that a new copy may follow
-        a new Pod. Raises ModuleError if a cure is needed while Patroni is paused.
-
-        Except in check mode, this also writes: it first makes the corrections of ``adjust``, and if passwords are
-        wrong, it resets them instead of choosing cures.
+        Except in check mode, this first makes the corrections of ``adjust``.
         """
         if not self.module.check_mode:
             self.observe()  # this starts a member that a killed run has left stopped
@@ -155,8 +152,15 @@ class Repair(MemberRoll):
         while history[-1].find_problems() and time.monotonic() < end:
             time.sleep(2)
             history.append(self.read())
-        if self.reset_passwords():  # a wrong password may have been the cause
-            return
+        return history
+
+    def _choose_cures(self, named: Sequence[str], history: Sequence[Members]) -> None:
+        """Choose and announce the cures of the members, from the readings in ``history``.
+
+        A cure is a new Pod, a new copy of the data or, only for the members in ``named``, a new volume. It is only
+        remembered here, and ``replace`` applies it. A member gets one cure in a run, except that a new copy may follow
+        a new Pod. Raises ModuleError if a cure is needed while Patroni is paused.
+        """
         # Check mode has not started these, and cannot know whether they need more than that.
         unstarted = {start.pod for start in self.list_starts() if self.module.check_mode} - {*named}
         for pod in sorted(self.members.by_pod.keys() - unstarted):
@@ -213,7 +217,9 @@ class Repair(MemberRoll):
             for start in self.list_starts():
                 self.announce(start.text)
             self._drop_lost_slots()
-            self.choose_cures(named)
+            history = self._watch()
+            self.reset_passwords()
+            self._choose_cures(named, history)
         else:
             self._cure_members(named)
         self.steps += [f"let {pod} write again" for pod in self.allow_writes()]
@@ -233,7 +239,15 @@ class Repair(MemberRoll):
         """
         self.reset_passwords()
         for _round in range(_ROUNDS):
-            self.choose_cures(named)
+            history = self._watch()
+            # Members that were too busy to answer at first have hidden their full volumes and their wrong passwords.
+            # Either may be the cause of all that was watched, so the cures are chosen from a new watch.
+            if needs_reserve(self.members) and not (self._has_used_reserves or self._chosen):
+                self.use_reserves()
+                continue
+            if self.reset_passwords():
+                continue
+            self._choose_cures(named, history)
             if not self.members.find_problems():
                 break
             # A member that does not work need not wait for the others, who may need a cure too.

@@ -13,7 +13,7 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module im
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql import patroni, roll, volumes
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.repair import Repair
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.status import find_read_only
-from helpers.local_changes import repair
+from helpers.local_changes import repair, repair_after_timeouts
 from helpers.local_faults import frozen_child, restart, stopped
 from helpers.local_postgresql import LocalCluster, LocalPostgreSQL
 from helpers.waiting import TIMEOUT, wait_until
@@ -126,6 +126,19 @@ def test_replica_was_full_first(unstarted: LocalPostgreSQL) -> None:
         fill(each, FILES if each is first else VOLUME / "pgroot")
     steps = repair(database)
     assert "use the reserves of" in steps[0] and f"give {first.member.name} a new copy" in steps[1]
+    database.check_rows()
+
+
+def test_full_volumes_that_the_first_reading_has_missed(unstarted: LocalPostgreSQL) -> None:
+    """Check that repair uses the reserves although all members were too busy to answer when it began."""
+    database = unstarted
+    database.start()
+    database.await_healthy()
+    for each in database.clusters:
+        fill(each)
+    steps = repair_after_timeouts(database)
+    assert len(steps) == 1 and "use the reserves of" in steps[0], steps
+    assert "it is read-only" in find_read_only("db/one", database.read_samples())[0].advice
     database.check_rows()
 
 

@@ -4,6 +4,7 @@ import re
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
 from typing import Any
+from unittest.mock import patch
 
 import pytest
 
@@ -12,9 +13,10 @@ from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.erro
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.volumes import Volumes
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql import alone
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.patroni import hold
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.repair import Repair
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.members import get_reports
 from helpers.last_member import go_on_alone, leave_one_that_starts, read_offer
-from helpers.local_changes import repair, replace_volume
+from helpers.local_changes import repair, repair_after_timeouts, replace_volume
 from helpers.local_faults import (
     BROKEN_CONTROL,
     break_data,
@@ -147,6 +149,12 @@ def test_primary_has_a_page_with_a_wrong_checksum(database: LocalPostgreSQL) -> 
     assert [pod for pod, each in get_reports(database.read_samples()).items() if each.has_bad_pages] == [
         primary.member.name
     ]
+    # The member works, so no problem keeps a repair going that first has to reset a password. It must still come to
+    # the new volume, where this test ends it for lack of an API server.
+    other.query("ALTER ROLE rewinder PASSWORD 'new'")
+    with patch.object(Repair, "replace", side_effect=InterruptedError) as cure, pytest.raises(InterruptedError):
+        repair_after_timeouts(database, primary.member.name)
+    assert cure.call_args.args[0].reason == "it has pages with a wrong checksum"
     other.query("DROP TABLE cold")
     primary.query("SELECT pg_stat_reset()")
     database.check_rows()
