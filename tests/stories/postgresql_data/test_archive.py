@@ -22,6 +22,8 @@ from helpers.s3_store import CREDENTIALS, KEY
 from helpers.teams import LIST_SUPERUSERS, Teams, make_traps
 from helpers.written_rows import LIST_KEYS, Row
 
+pytestmark = pytest.mark.usefixtures("quiet_machine")
+
 # This program damages a WAL segment in the store, and gives the file the name that fits its new content.
 DAMAGE_RECORDS = Path(__file__).with_name("damage_records.py").read_text()
 

@@ -39,6 +39,8 @@ from helpers.local_faults import (
 from helpers.local_postgresql import LocalCluster
 from helpers.waiting import wait_for, wait_until
 
+pytestmark = pytest.mark.usefixtures("quiet_machine")
+
 LIMIT = 16  # segments in a quarter of a volume
 
 

@@ -16,6 +16,8 @@ from helpers.local_faults import stopped
 from helpers.local_postgresql import LocalCluster
 from helpers.waiting import wait_for, wait_until
 
+pytestmark = pytest.mark.usefixtures("quiet_machine")
+
 ERROR = 120  # seconds by which a clock is wrong
 
 

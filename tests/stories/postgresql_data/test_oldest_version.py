@@ -2,11 +2,15 @@
 
 from pathlib import Path
 
+import pytest
+
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._guard.places import FILES
 from helpers.local_faults import frozen_child
 from helpers.local_postgresql import make_postgresql
 from helpers.teams import IS_SLEEPING, Teams, check_delayed_logins_are_ended
 from helpers.waiting import wait_until
+
+pytestmark = pytest.mark.usefixtures("quiet_machine")
 
 
 def test_new_databases_get_extensions_that_are_not_trusted(tmp_path: Path) -> None:
