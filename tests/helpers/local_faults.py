@@ -408,6 +408,13 @@ def frozen_child(member: Pod, title: str) -> Iterator[None]:
 
 
 @contextmanager
+def slow_logins(member: Pod) -> Iterator[None]:
+    """Freeze only the postmaster of this member during the block, so that sessions go on and new logins wait."""
+    with frozen_child(member, "--config-file"):
+        yield
+
+
+@contextmanager
 def frozen_parent(child: int) -> Iterator[None]:
     """Freeze the parent of the process with this PID during the block, so that it does not see the result."""
     (parent,) = re.findall(r"(?m)^PPid:\s+(\d+)", Path(f"/proc/{child}/status").read_text())

@@ -175,6 +175,7 @@ def _describe_container() -> MemberReport:
         segment=places.find_startup_segment(),
         copy_error=copy_error,
         space=space,
+        has_used_reserve=places.USED_RESERVE.exists(),
     )
 
 

@@ -33,6 +33,7 @@ class MemberReport:
     segment: str = ""  # the WAL file that the server replays or waits for
     copy_error: str = ""  # why the last attempt to copy the primary's data has failed
     space: dict[str, int] = field(default_factory=dict)  # the bytes of its volume: ``free`` and ``capacity``
+    has_used_reserve: bool = False  # the reserve of its volume is in use, so that its server starts read-only
     # The next four are the JSON texts that Patroni has for /patroni, /cluster and /config, and the guard for /state.
     patroni: str = ""
     cluster: str = ""

@@ -32,6 +32,7 @@ from .rules.repair import (
     NEW_POD,
     NEW_VOLUME,
     choose_cure,
+    is_full,
     may_go_on,
     needs_reserve,
     rank_cure,
@@ -41,6 +42,7 @@ from .volumes import give_new_volume, require_claim, stopped, without_own_commit
 
 _WATCH_SECONDS = 30.0  # longer than the guard and Patroni need to help a member themselves
 _ROUNDS = 3  # a member may only turn out to be unable to follow when it has a new Pod, or when there is a primary
+_WATCHES = 4  # the first, one after the reserves, one after the passwords, and one for a reading that has timed out
 _READ_ONLY = (
     "{key} is read-only, because its volumes are full. Raise postgresql_storage, and run site. Or drop tables after "
     "SET default_transaction_read_only = off, and run repair again"
@@ -76,10 +78,14 @@ class Repair(MemberRoll):
         """Free the reserves on the volumes and restart the members read-only, if full volumes stop the database.
 
         All members become read-only, so that none can fill the volumes of the others again. While two members may still
-        go on by themselves, this first watches them for up to 30 seconds. Raises ApiError and ModuleError.
+        go on by themselves, this first watches them for up to 30 seconds, and resets wrong passwords, which may be all
+        that keeps a replica from working. Raises ApiError and ModuleError.
         """
         end = time.monotonic() + _WATCH_SECONDS
         while needs_reserve(self.members) and may_go_on(self.members) and time.monotonic() < end:
+            primary = self.members.primary
+            if primary and not is_full(primary) and not self.module.check_mode:
+                self.reset_passwords()
             time.sleep(2)
             self.read()
         if not needs_reserve(self.members):
@@ -140,32 +146,60 @@ class Repair(MemberRoll):
         primary = self.read().primary
         return [] if primary and primary.report and primary.report.confirming else self.members.find_problems()
 
-    def _watch(self) -> list[Members]:
+    def _watch(self, named: Sequence[str]) -> list[Members]:
         """Read the members for up to 30 seconds while any does not work, and return all readings, the latest last.
 
-        Except in check mode, this first makes the corrections of ``adjust``.
+        The watch also goes on while the server of a member in ``named`` does not answer, because only that server knows
+        of its damaged pages. Except in check mode, this first makes the corrections of ``adjust``.
         """
         if not self.module.check_mode:
             self.observe()  # this starts a member that a killed run has left stopped
         history = [self.read()]
         end = time.monotonic() + _WATCH_SECONDS
-        while history[-1].find_problems() and time.monotonic() < end:
+        while (self.members.find_problems() or self._list_unanswered(named)) and time.monotonic() < end:
             time.sleep(2)
             history.append(self.read())
         return history
+
+    def _list_unanswered(self, named: Sequence[str]) -> list[str]:
+        """Return those of ``named`` that worked in the last reading, although their servers did not answer."""
+        return [pod for pod in named if pod in self.members.unanswered and self.members.by_pod[pod].is_healthy]
+
+    def _watch_after_common_cures(self, named: Sequence[str]) -> list[Members]:
+        """Watch the members until a watch shows no need for the reserves and no wrong password, and return that watch.
+
+        Members that were too busy to answer at first have hidden both. Either may be the cause of all that was watched,
+        so it is cured, and a new watch begins. Raises ApiError, and ModuleError if each of four watches shows one.
+        """
+        for _attempt in range(_WATCHES):
+            history = self._watch(named)
+            may_be_copying = any(cure != NEW_POD for cure in self._chosen.values())
+            if needs_reserve(self.members) and not (self._has_used_reserves or may_be_copying):
+                self.use_reserves()
+            elif not self.reset_passwords():
+                return history
+        raise ModuleError(
+            f"{self.database.key}: cannot choose a cure, because a password keeps changing, or a member keeps failing "
+            "beside a full volume. Run status, and run repair again."
+        )
 
     def _choose_cures(self, named: Sequence[str], history: Sequence[Members]) -> None:
         """Choose and announce the cures of the members, from the readings in ``history``.
 
         A cure is a new Pod, a new copy of the data or, only for the members in ``named``, a new volume. It is only
         remembered here, and ``replace`` applies it. A member gets one cure in a run, except that a new copy may follow
-        a new Pod. Raises ModuleError if a cure is needed while Patroni is paused.
+        a new Pod. Raises ModuleError if a cure is needed while Patroni is paused, and if it is not known whether a
+        named member needs one.
         """
         # Check mode has not started these, and cannot know whether they need more than that.
         unstarted = {start.pod for start in self.list_starts() if self.module.check_mode} - {*named}
         for pod in sorted(self.members.by_pod.keys() - unstarted):
             cure, reason = choose_cure(pod, history, is_named=pod in named)
             earlier = self._chosen.get(pod)
+            if pod in self._list_unanswered(named) and not (cure or earlier):
+                raise ModuleError(
+                    f"{pod}: cannot tell whether it needs a new volume: its server does not answer. Run again later."
+                )
             is_next = earlier is None or (earlier == NEW_POD and cure == NEW_COPY)
             if cure and is_next:
                 self.require_unpaused()
@@ -217,7 +251,7 @@ class Repair(MemberRoll):
             for start in self.list_starts():
                 self.announce(start.text)
             self._drop_lost_slots()
-            history = self._watch()
+            history = self._watch(named)
             self.reset_passwords()
             self._choose_cures(named, history)
         else:
@@ -235,19 +269,11 @@ class Repair(MemberRoll):
         """Choose and apply cures in up to three rounds, and then wait until all members work.
 
         Wrong passwords of our roles are reset before and afterwards. ``named`` are the members that may get new
-        volumes.
+        volumes. Raises ApiError and ModuleError, the latter also if the volumes turn out to be full in the end.
         """
         self.reset_passwords()
         for _round in range(_ROUNDS):
-            history = self._watch()
-            # Members that were too busy to answer at first have hidden their full volumes and their wrong passwords.
-            # Either may be the cause of all that was watched, so the cures are chosen from a new watch.
-            if needs_reserve(self.members) and not (self._has_used_reserves or self._chosen):
-                self.use_reserves()
-                continue
-            if self.reset_passwords():
-                continue
-            self._choose_cures(named, history)
+            self._choose_cures(named, self._watch_after_common_cures(named))
             if not self.members.find_problems():
                 break
             # A member that does not work need not wait for the others, who may need a cure too.
@@ -257,6 +283,8 @@ class Repair(MemberRoll):
         self.run()
         self.await_primary("finish the repair")
         self.reset_passwords()  # the primary may have been too busy to name its roles until now
+        if needs_reserve(self.members) and not any(each.is_read_only for each in self.members.reports.values()):
+            raise ModuleError(f"{self.database.key}: not repaired: its volumes are full. Run repair again.")
 
 
 def repair(module: Module[RepairSpec], database: Database) -> dict[str, Any]:

@@ -4,17 +4,24 @@ from concurrent.futures import ThreadPoolExecutor, wait
 from contextlib import suppress
 from pathlib import Path
 from typing import Any
+from unittest.mock import patch
 
 import pytest
 
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._guard.places import FILES, RESERVE, VOLUME
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kube.errors import ApiError
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._kubeblocks.rules.roll import RollMember
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._module import Module
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql import patroni, roll, volumes
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.repair import Repair
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.changes import Members
+from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.repair import (
+    is_full,
+    needs_reserve,
+)
 from ansible_collections.kubeblocks.multicluster.plugins.module_utils._postgresql.rules.status import find_read_only
 from helpers.local_changes import repair, repair_after_timeouts
-from helpers.local_faults import frozen_child, restart, stopped
+from helpers.local_faults import frozen_child, restart, slow_logins, stopped
 from helpers.local_postgresql import LocalCluster, LocalPostgreSQL
 from helpers.waiting import TIMEOUT, wait_until
 
@@ -139,6 +146,61 @@ def test_full_volumes_that_the_first_reading_has_missed(unstarted: LocalPostgreS
     steps = repair_after_timeouts(database)
     assert len(steps) == 1 and "use the reserves of" in steps[0], steps
     assert "it is read-only" in find_read_only("db/one", database.read_samples())[0].advice
+    database.check_rows()
+
+
+def test_full_volumes_that_are_only_seen_after_a_new_pod(unstarted: LocalPostgreSQL) -> None:
+    """Check that a cure which deletes nothing does not keep repair from using the reserves afterwards."""
+    database = unstarted
+    database.start()
+    dead = database.await_healthy()[1]
+    for each in database.clusters:
+        fill(each)
+    dead.member.stop()
+
+    def start_again(work: Repair, member: RollMember) -> None:
+        del work._cures[member.pod]
+        dead.member.start()
+
+    def miss_until_started(members: Members) -> bool:
+        return replace.called and needs_reserve(members)
+
+    with (
+        patch.object(Repair, "replace", autospec=True, side_effect=start_again) as replace,
+        patch(f"{Repair.__module__}.needs_reserve", miss_until_started),
+    ):
+        steps = repair(database)
+    assert f"give {dead.member.name} a new Pod" in steps[0] and "use the reserves of" in steps[1], steps
+    database.check_rows()
+
+
+def test_slow_server_does_not_stop_members_that_are_full_again(database: LocalPostgreSQL) -> None:
+    """Check members without reserves. If they were stopped, they would have no room for their votes."""
+    make_read_only(database)
+    slow = database.await_healthy()[1]
+    for each in database.clusters:
+        fill(each)
+    with slow_logins(slow.member):
+        members = database.call(lambda module: Repair(module, database.clients, database.cluster, bool).read())
+    assert slow.member.name in members.unanswered and all(map(is_full, members.by_pod.values()))
+    assert not needs_reserve(members)
+    for each in database.clusters:
+        each.run("rm", f"{VOLUME}/pgroot/filling")
+    assert len(repair(database)) == 3
+    database.check_rows()
+
+
+def test_full_replica_and_wrong_password_stop_nobody(unstarted: LocalPostgreSQL) -> None:
+    database = unstarted
+    database.start()
+    primary, full, _other = database.await_healthy()
+    primary.query("ALTER ROLE replicator PASSWORD 'new'")
+    fill(full, FILES)
+    primary.query("SELECT pg_terminate_backend(pid) FROM pg_stat_replication")
+    steps = repair(database)
+    assert steps[0] == "give replicator the password that is in the Secret"
+    assert not any("reserves" in step for step in steps), steps
+    database.await_writes()
     database.check_rows()
 
 

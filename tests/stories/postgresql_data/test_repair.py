@@ -25,6 +25,7 @@ from helpers.local_faults import (
     frozen_child,
     request_switchover,
     restart,
+    slow_logins,
     stopped,
 )
 from helpers.local_postgresql import LocalCluster, LocalPostgreSQL
@@ -155,6 +156,8 @@ def test_primary_has_a_page_with_a_wrong_checksum(database: LocalPostgreSQL) -> 
     with patch.object(Repair, "replace", side_effect=InterruptedError) as cure, pytest.raises(InterruptedError):
         repair_after_timeouts(database, primary.member.name)
     assert cure.call_args.args[0].reason == "it has pages with a wrong checksum"
+    with slow_logins(primary.member), pytest.raises(ModuleError, match="cannot tell whether it needs a new volume"):
+        repair_after_timeouts(database, primary.member.name)
     other.query("DROP TABLE cold")
     primary.query("SELECT pg_stat_reset()")
     database.check_rows()

@@ -83,6 +83,7 @@ class Report:
     definition: str = ""  # The ComponentDefinition from which the Pod was made.
     is_held: bool = False  # A playbook keeps the server from starting.
     is_read_only: bool = False  # The server was started after the reserve on its volume had been used.
+    has_used_reserve: bool = False  # The reserve is in use. This is also known while the server does not answer.
     has_lost_slot: bool = False
     cannot_archive: bool = False
     has_bad_pages: bool = False
@@ -150,6 +151,7 @@ def parse_report(pod: str, answer: MemberReport) -> Report | None:
         report,
         definition=clean_text(answer.definition),
         is_held=answer.is_held,
+        has_used_reserve=answer.has_used_reserve,
         copy_error=clean_text(answer.copy_error),
         verifiers=parse_roles(answer),
         closed_ports=tuple(list_closed_ports(answer)),

@@ -23,7 +23,7 @@ DROP_LOST_SLOTS = (
 _FULL = 2**25  # bytes; with less, there is no room for the next two files of the WAL
 
 
-def _is_full(member: ObservedMember) -> bool:
+def is_full(member: ObservedMember) -> bool:
     """Return whether a member's volume is known to have less than 32 MiB free, the room for the next two WAL files."""
     return member.sample is not None and member.sample.get("free", _FULL) < _FULL
 
@@ -33,12 +33,13 @@ def needs_reserve(members: Members) -> bool:
 
     That is so if a volume is full, and either fewer than two members work with room left, or only some members are
     read-only so far. A single member whose volume is full gets a new copy of the data or a new volume instead, while
-    the others go on.
+    the others go on. The result is False unless some member is known to have its reserve left: to stop the members
+    again frees no space, and without space they cannot elect a primary.
     """
-    full = [each for each in members.by_pod.values() if _is_full(each)]
+    full = [each for each in members.by_pod.values() if is_full(each)]
     working = [each for each in members.by_pod.values() if each.report and each.report.is_working and each not in full]
-    done = [each for each in members.reports.values() if each.is_read_only]
-    return bool(full) and (len(working) < 2 or bool(done)) and len(done) < len(members.by_pod)
+    done = [each for each in members.reports.values() if each.is_read_only or each.has_used_reserve]
+    return bool(full) and (len(working) < 2 or bool(done)) and len(done) < len(members.reports)
 
 
 def may_go_on(members: Members) -> bool:
@@ -46,7 +47,7 @@ def may_go_on(members: Members) -> bool:
 
     Such members may go on without their reserves, because they may only be restarting, or electing a primary.
     """
-    return sum(not _is_full(each) for each in members.by_pod.values()) >= 2
+    return sum(not is_full(each) for each in members.by_pod.values()) >= 2
 
 
 def choose_cure(pod: str, history: Sequence[Members], *, is_named: bool) -> tuple[str, str]:
@@ -63,7 +64,7 @@ def choose_cure(pod: str, history: Sequence[Members], *, is_named: bool) -> tupl
         return NEW_VOLUME, reason
     if now.is_healthy and (len(states) == 1 or states[-2].is_healthy or not history[-1].find_problems()):
         return "", ""
-    if is_named and not (now.claim and not _is_full(now) and (_is_waiting(states) or _is_catching_up(states))):
+    if is_named and not (now.claim and not is_full(now) and (_is_waiting(states) or _is_catching_up(states))):
         return NEW_VOLUME, "it does not work"
     if not any(each.role for each in states):
         return (NEW_POD, "it does not run") if now.uid and _is_dead(pod, history) else ("", "")
@@ -178,7 +179,7 @@ def _find_data_problem(states: Sequence[ObservedMember], members: Members) -> st
         return ""
     if report.guard.number is None:
         return "its data has an unknown age"
-    if all(map(_is_full, states)):  # its server exits during each recovery, and may never be seen stopped
+    if all(map(is_full, states)):  # its server exits during each recovery, and may never be seen stopped
         return "its volume has no room for the WAL that it lacks"
     return _find_standstill(states, roles)
 

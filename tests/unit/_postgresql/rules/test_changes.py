@@ -260,6 +260,9 @@ def test_reserves_are_used_once() -> None:
     primary, replica = (replace(each, is_read_only=True) for each in (PRIMARY, REPLICA))
     assert not needs_reserve(make_members((primary, 15), (replica, 31)))
     assert needs_reserve(make_members((primary, 15), (REPLICA, 31)))
+    # A server that does not answer, and a member that does not answer, are not known to have a reserve left.
+    assert not needs_reserve(make_members((primary, 0), (replace(REPLICA, has_used_reserve=True), 0)))
+    assert not needs_reserve(Members({**make_members((primary, 0), (replica, 0)).by_pod, "s": ObservedMember("s")}))
 
 
 def test_new_pods_come_first_and_members_with_a_vote_last() -> None:
