@@ -174,6 +174,30 @@ def test_full_volumes_that_are_only_seen_after_a_new_pod(unstarted: LocalPostgre
     database.check_rows()
 
 
+def test_repair_is_killed_before_the_third_reserve(unstarted: LocalPostgreSQL) -> None:
+    """Check a run that leaves all members stopped, and only two of them read-only."""
+    database = unstarted
+    database.start()
+    database.await_healthy()
+    for each in database.clusters:
+        fill(each)
+
+    def change_two(*arguments: Any) -> None:
+        if change.call_count == 3:
+            raise InterruptedError
+        patroni.change_volume(*arguments)
+
+    with (
+        patch(f"{Repair.__module__}.change_volume", side_effect=change_two) as change,
+        patch.object(volumes.Holds, "release", return_value=[]),
+        pytest.raises(InterruptedError),
+    ):
+        repair(database)
+    assert "use the reserves of" in repair(database)[0]
+    assert [sample["report"].is_read_only for sample in database.read_samples()] == [True] * 3
+    database.check_rows()
+
+
 def test_slow_server_does_not_stop_members_that_are_full_again(database: LocalPostgreSQL) -> None:
     """Check members without reserves. If they were stopped, they would have no room for their votes."""
     make_read_only(database)
