@@ -168,8 +168,9 @@ class Repair(MemberRoll):
     def _watch_after_common_cures(self, named: Sequence[str]) -> list[Members]:
         """Watch the members until a watch shows no need for the reserves and no wrong password, and return that watch.
 
-        Members that were too busy to answer at first have hidden both. Either may be the cause of all that was watched,
-        so it is cured, and a new watch begins. Raises ApiError, and ModuleError if each of four watches shows one.
+        A reading that has timed out hides full volumes and wrong passwords. If a later watch shows them, this uses the
+        reserves or resets the passwords, and watches again, because that may have cured the members. Raises ApiError,
+        and ModuleError if the fourth watch still shows such a need.
         """
         for _attempt in range(_WATCHES):
             history = self._watch(named)

@@ -33,6 +33,16 @@ def fill(cluster: LocalCluster, folder: Path = VOLUME / "pgroot") -> None:
     cluster.run("sh", "-c", f"cat /dev/zero >>{folder}/filling 2>/dev/null; true")
 
 
+@pytest.fixture
+def all_full(unstarted: LocalPostgreSQL) -> LocalPostgreSQL:
+    """Provide a new PostgreSQL whose three members have worked, and whose volumes have just been filled."""
+    unstarted.start()
+    unstarted.await_healthy()
+    for each in unstarted.clusters:
+        fill(each)
+    return unstarted
+
+
 def make_read_only(database: LocalPostgreSQL) -> None:
     """Use the reserves of all members as repair does, although their volumes have room."""
 
@@ -136,13 +146,9 @@ def test_replica_was_full_first(unstarted: LocalPostgreSQL) -> None:
     database.check_rows()
 
 
-def test_full_volumes_that_the_first_reading_has_missed(unstarted: LocalPostgreSQL) -> None:
+def test_full_volumes_that_the_first_reading_has_missed(all_full: LocalPostgreSQL) -> None:
     """Check that repair uses the reserves although all members were too busy to answer when it began."""
-    database = unstarted
-    database.start()
-    database.await_healthy()
-    for each in database.clusters:
-        fill(each)
+    database = all_full
     steps = repair_after_timeouts(database)
     assert len(steps) == 1 and "use the reserves of" in steps[0], steps
     assert "it is read-only" in find_read_only("db/one", database.read_samples())[0].advice
@@ -174,13 +180,9 @@ def test_full_volumes_that_are_only_seen_after_a_new_pod(unstarted: LocalPostgre
     database.check_rows()
 
 
-def test_repair_is_killed_before_the_third_reserve(unstarted: LocalPostgreSQL) -> None:
-    """Check a run that leaves all members stopped, and only two of them read-only."""
-    database = unstarted
-    database.start()
-    database.await_healthy()
-    for each in database.clusters:
-        fill(each)
+def test_repair_is_killed_before_the_third_reserve(all_full: LocalPostgreSQL) -> None:
+    """Check that repair finishes after a killed run has left all members stopped, and two reserves used."""
+    database = all_full
 
     def change_two(*arguments: Any) -> None:
         if change.call_count == 3:
@@ -199,7 +201,7 @@ def test_repair_is_killed_before_the_third_reserve(unstarted: LocalPostgreSQL) -
 
 
 def test_slow_server_does_not_stop_members_that_are_full_again(database: LocalPostgreSQL) -> None:
-    """Check members without reserves. If they were stopped, they would have no room for their votes."""
+    """Check that members whose reserves are used up need no stop, after which they would have no room to vote."""
     make_read_only(database)
     slow = database.await_healthy()[1]
     for each in database.clusters:
