@@ -163,9 +163,11 @@ def _describe_container() -> MemberReport:
     with suppress(OSError):
         copy_error = places.COPY_ERROR.read_text()
     space = {}
+    has_used_reserve = False
     with suppress(OSError):
         usage = shutil.disk_usage(VOLUME)
         space = {"free": usage.free, "capacity": usage.used + usage.free}
+        has_used_reserve = places.USED_RESERVE.exists()
     return MemberReport(
         name=places.get_name(),
         definition=os.environ[places.DEFINITION_VARIABLE],
@@ -175,7 +177,7 @@ def _describe_container() -> MemberReport:
         segment=places.find_startup_segment(),
         copy_error=copy_error,
         space=space,
-        has_used_reserve=places.USED_RESERVE.exists(),
+        has_used_reserve=has_used_reserve,
     )
 
 
